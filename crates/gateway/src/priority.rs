@@ -111,7 +111,9 @@ pub(crate) fn of_customer(action: &Action) -> Priority {
         Action::Wallet(WalletAction::Authorize { payments, .. }) => {
             payments.iter().map(|(payee, _)| of_authorized(*payee)).max().unwrap_or_default()
         }
-        Action::Wallet(WalletAction::Revoke(_) | WalletAction::RevokeKey(_))
+        Action::Wallet(
+            WalletAction::Revoke(_) | WalletAction::RevokeKey(_) | WalletAction::DisableMethod(_),
+        )
         | Action::Access(AccessAction::Revoke(_)) => Priority::Finishing,
         _ => Priority::Payment,
     }

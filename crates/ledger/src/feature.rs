@@ -338,6 +338,8 @@ features! {
         UntaggedMetadata,
         /// A session's change of the password sets a first one, if the old one is removed while the request is under way.
         FirstPasswords,
+        /// A tenant can attest a face, a fingerprint or a one-time code that the wallet has not enabled.
+        EnabledMethods,
     }
 
     LEVEL_NEXT {

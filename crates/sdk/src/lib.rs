@@ -166,8 +166,8 @@ pub use unclaimed::Unclaimed;
 pub use value_dates::{DayBalances, ValuePosting};
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
 pub use wallets::{
-    Authorization, AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Protection,
-    StandingAuthorization, Verification,
+    AttestedMethod, Authorization, AuthorizedPayment, NewAuthorization, NewStandingAuthorization,
+    Protection, StandingAuthorization, Verification,
 };
 pub use wire::convert::{
     CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,

@@ -8,7 +8,7 @@ use wire::proto::v1;
 pub use wire::proto::v1::{Authorization, Protection, StandingAuthorization};
 
 pub use self::requests::{
-    AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Verification,
+    AttestedMethod, AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Verification,
 };
 use crate::call::Call;
 use crate::client::Client;
@@ -59,7 +59,7 @@ impl Client {
     /// ```
     ///
     /// # Errors
-    /// As [`Client::ask_password`], and `TOO_MANY_AUTHORIZATIONS`.
+    /// As [`Client::ask_password`], `METHOD_NOT_ENABLED` and `TOO_MANY_AUTHORIZATIONS`.
     pub async fn authorize(&self, new: &NewAuthorization) -> Result<Authorization, Error> {
         self.write_and_read(Call::of(&new.message), Ok).await
     }
@@ -83,6 +83,44 @@ impl Client {
         let message = v1::RevokeAuthorizationRequest {
             idempotency_key: key.to_owned(),
             name: name.to_owned(),
+        };
+        self.write(Call::of(&message)).await
+    }
+
+    /// Lets the tenant attest a method in place of the password, until the password changes.
+    ///
+    /// # Errors
+    /// As [`Client::ask_password`].
+    pub async fn enable_method(
+        &self,
+        account: AccountId,
+        method: AttestedMethod,
+        password: &str,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        let message = v1::EnableVerificationMethodRequest {
+            idempotency_key: key.to_owned(),
+            account: account_name(account),
+            method: method.to_proto().into(),
+            password: password.to_owned(),
+        };
+        self.write(Call::of(&message)).await
+    }
+
+    /// Disables a method, and ends the authorizations that it gave.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn disable_method(
+        &self,
+        account: AccountId,
+        method: AttestedMethod,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        let message = v1::DisableVerificationMethodRequest {
+            idempotency_key: key.to_owned(),
+            account: account_name(account),
+            method: method.to_proto().into(),
         };
         self.write(Call::of(&message)).await
     }

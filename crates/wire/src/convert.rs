@@ -89,6 +89,7 @@ pub use derive::{
     derived_hold, derived_offer, derived_owner, derived_repayment, endpoint_of, late_id,
     owner_slot, settlement_id, unasked_id,
 };
+pub(crate) use directory::direct;
 pub use directory::{api_key_intent, directory, read_bound, read_time, scope, table};
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
 pub use envelopes::{EnvelopeShard, envelope, envelope_id, new_envelope};
@@ -151,5 +152,7 @@ pub use unclaimed::{unclaimed, unclaimed_id};
 pub use value_dates::{
     add_value_date, get_day, optional_date, put_day, value_date, value_date_text,
 };
-pub use wallets::{NewAuthorization, NewStanding, device_keys, protection, unprotect_wallet};
+pub use wallets::{
+    NewAuthorization, NewStanding, device_keys, enable_method, protection, unprotect_wallet,
+};
 pub use write_down::{FUNDING, repayment_with_reference, unasked_payment, unasked_payment_beside};

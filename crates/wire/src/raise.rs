@@ -1,29 +1,35 @@
 //! The questions that only the operator can answer before a raise of the feature level.
 //!
 //! A question is open as long as the directory shows its cause. The operator either removes the
-//! cause with an ordinary command, or accepts the consequence in the request for the raise.
+//! cause with an ordinary command, or accepts the consequence in the request for the raise. One answer,
+//! `keep-methods:N`, cannot be stored below its level, so it is [written after the raise](decisions).
 //!
 //! They are checked before the raise is proposed, and not in apply. A refused raise must leave no
 //! log entry: after a rollback, the earlier release would replay that entry as a raise.
 
 use std::collections::BTreeSet;
 
-use ledger::directory::Name;
+use ledger::directory::{Name, Record};
 use ledger::{Currency, Directory, Feature, Setting, TenantId};
 
-use crate::convert::{FieldViolation, Refusal};
+use crate::convert::{FieldViolation, Intent, Refusal, direct, untimed_key};
 
 /// The field of the request that has the answers.
 const ACCEPT: &str = "accept";
+
+/// The two answers about a tenant's verification methods, before its number.
+const KEEP_METHODS: &str = "keep-methods:";
+const END_METHODS: &str = "end-methods:";
 
 /// Lists the open questions of one kind, given the tenants that may have rules of their own.
 type Ask = fn(&Directory, &BTreeSet<TenantId>) -> Vec<Question>;
 
 /// Each kind of question, with the feature whose raise asks it.
-const QUESTIONS: [(Feature, Ask); 3] = [
+const QUESTIONS: [(Feature, Ask); 4] = [
     (Feature::UniformRules, lending_caps),
     (Feature::UniformRules, tenant_pairs),
     (Feature::UniformRules, unbound_consent),
+    (Feature::EnabledMethods, attested_methods),
 ];
 
 #[derive(Debug)]
@@ -49,9 +55,29 @@ pub fn check(directory: &Directory, level: u32, accept: &[String]) -> Option<Res
     Some(check_answers(&questions, accept))
 }
 
+/// The requests that record the answers, once the raise to `level` is over. They can be repeated.
+pub fn decisions(level: u32, accept: &[String]) -> impl Iterator<Item = Intent> {
+    let kept = accept.iter().filter_map(|answer| keeping_tenant(answer));
+    kept.filter(move |_| Feature::EnabledMethods.is_on_at(level)).map(|tenant| {
+        direct(untimed_key(), TenantId(0), Name::KeptMethods(tenant), Record::Allowed)
+    })
+}
+
+fn keeping_tenant(answer: &str) -> Option<TenantId> {
+    answer.strip_prefix(KEEP_METHODS)?.parse().ok().map(TenantId)
+}
+
 fn check_answers(questions: &[Question], accept: &[String]) -> Result<(), Refusal> {
     let asked: BTreeSet<_> = questions.iter().map(|question| &question.answer).collect();
-    let given: BTreeSet<_> = accept.iter().collect();
+    let mut given: BTreeSet<_> = accept.iter().filter(|it| keeping_tenant(it).is_none()).collect();
+    for TenantId(number) in accept.iter().filter_map(|it| keeping_tenant(it)) {
+        let other = format!("{END_METHODS}{number}");
+        if accept.contains(&other) {
+            let why = format!("\"{KEEP_METHODS}{number}\" contradicts {other:?}; omit one of them");
+            return Err(Refusal::field(ACCEPT, why));
+        }
+        given.extend(asked.get(&other).copied());
+    }
     if let Some(stray) = given.difference(&asked).next() {
         return Err(Refusal::field(ACCEPT, format!("{stray:?} answers no open question; omit it")));
     }
@@ -122,9 +148,35 @@ fn unbound_consent(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Q
     relying.map(ask).collect()
 }
 
+/// A tenant needs no record, so the last question covers those that the directory does not know.
+fn attested_methods(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Question> {
+    let named = directory.changes(0).filter_map(|(_, name, record)| match (name, record) {
+        (Name::Tenant(tenant), Record::Tenant(_)) | (Name::ProtectedByDefault(tenant), _) => {
+            Some(*tenant)
+        }
+        (_, Record::ApiKey(key)) => Some(key.tenant),
+        _ => None,
+    });
+    let known: BTreeSet<_> = named.chain(tenants.iter().copied()).chain([TenantId(0)]).collect();
+    let ask = |TenantId(number)| Question {
+        answer: format!("{END_METHODS}{number}"),
+        text: format!(
+            "tenant {number} may spend from its wallets by attesting a face, a fingerprint or a one-time code; \
+             answer `{KEEP_METHODS}{number}` if their owners have agreed to that, or let each enable it with the password with"
+        ),
+    };
+    let others = Question {
+        answer: format!("{END_METHODS}others"),
+        text: format!(
+            "a tenant that only a key file names may do the same; answer `{KEEP_METHODS}N` for each whose \
+             customers have agreed, and confirm the rest with"
+        ),
+    };
+    known.into_iter().map(ask).chain([others]).collect()
+}
+
 #[cfg(test)]
 mod tests {
-    use ledger::directory::Record;
     use ledger::feature::{LEVEL_4, LEVEL_5, LEVEL_6};
 
     use super::*;
@@ -148,8 +200,14 @@ mod tests {
         directory
     }
 
-    /// The answers that a raise to level 6 still waits for.
+    /// The answers that a raise to level 6 still waits for, besides those that every raise needs.
     fn missing(directory: &Directory, accept: &[&str]) -> Vec<String> {
+        let mut answers = all_missing(directory, accept);
+        answers.retain(|answer| !answer.starts_with(END_METHODS));
+        answers
+    }
+
+    fn all_missing(directory: &Directory, accept: &[&str]) -> Vec<String> {
         let accept: Vec<_> = accept.iter().map(|it| (*it).to_owned()).collect();
         let refusal = check(directory, LEVEL_6, &accept).unwrap().err();
         let answer = |it: FieldViolation| {
@@ -210,6 +268,21 @@ mod tests {
         set(&mut directory, Name::EarlierTenant(None), Record::Level(LEVEL_4));
         assert_eq!(check(&directory, LEVEL_6, &[]), None);
         set(&mut directory, Name::EarlierTenant(None), Record::Gone);
-        assert_eq!(check(&directory, LEVEL_6, &[]), Some(Ok(())));
+        assert_eq!(missing(&directory, &[]), [""; 0]);
+    }
+
+    #[test]
+    fn each_tenants_methods_are_kept_or_ended() {
+        let mut directory = begun_at(LEVEL_5);
+        set(&mut directory, Name::ProtectedByDefault(SHOP), Record::Switch(true));
+        let all = ["end-methods:0", "end-methods:7", "end-methods:others"];
+        assert_eq!(all_missing(&directory, &[]), all);
+        let answers = [all[0], "keep-methods:7", "keep-methods:9", all[2]];
+        assert_eq!(all_missing(&directory, &answers), [""; 0]);
+        let answers = answers.map(str::to_owned);
+        assert_eq!([LEVEL_5, LEVEL_6].map(|level| decisions(level, &answers).count()), [0, 2]);
+        let both = [all[1], "keep-methods:7"].map(str::to_owned);
+        let refusal = check(&directory, LEVEL_6, &both).unwrap().unwrap_err().to_string();
+        assert!(refusal.contains("contradicts"), "{refusal}");
     }
 }

@@ -5,6 +5,7 @@
   import { t } from '../../state/preferences.svelte';
   import { query } from '../../state/query.svelte';
   import { label } from '../../text/labels';
+  import { methodName } from '../../text/methods';
   import { money } from '../../text/money';
   import { time } from '../../text/time';
   import Act from '../../ui/Act.svelte';
@@ -42,6 +43,8 @@
         <dd>{protection.is_protected ? t('Every debit needs an authorization', '每笔支出均需授权') : t('Off', '未开启')}</dd>
         <dt>{t('Payment password', '支付密码')}</dt>
         <dd>{passwordText(password)}</dd>
+        <dt>{t('Enabled methods', '已开启的验证方式')}</dt>
+        <dd>{protection.enabled_methods?.map(methodName).join(', ') || t('None', '无')}</dd>
         <dt>{t('Device keys', '设备密钥')}</dt>
         <dd>
           {#each protection.device_keys ?? [] as key (key.name)}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
+  import { methodName } from '../../../src/text/methods';
   import { money } from '../../../src/text/money';
   import type { Household, Money, Security } from '../../api/resources';
   import { write } from '../../api/write';
@@ -36,7 +37,10 @@
     const lines = credit_autopays.map(({ line, autopay }) => ({
       title: productName(line), notes: [t('Autopay', '自动还款'), word(autopay)], path: `${line}:set-autopay`, body: { autopay: 'off' },
     }));
-    return [...standing, ...services, ...lines];
+    const methods = (protection.enabled_methods ?? []).map((method) => ({
+      title: methodName(method), notes: [t('In place of the password', '代替支付密码')], path: `${session.account}/verification-methods:disable`, body: { method },
+    }));
+    return [...standing, ...services, ...lines, ...methods];
   }
 </script>
 
@@ -44,7 +48,7 @@
   <Loaded query={security}>
     {#snippet children(current)}
       <div class="list">
-        {#each mandatesOf(current) as { title, payee, notes, path, body } (path)}
+        {#each mandatesOf(current) as { title, payee, notes, path, body } (path + title)}
           <Row {title} {payee} note={notes.filter(Boolean).join(' · ')}><Form verb={t('Revoke', '关闭')} look="small danger" run={() => write(path, body)} /></Row>
         {:else}
           <p class="empty">{t('Nothing can take money without your password or a passkey.', '没有免密或自动扣款项目。')}</p>

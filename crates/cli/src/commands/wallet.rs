@@ -2,6 +2,7 @@
 
 mod authorize;
 mod download;
+mod methods;
 mod view;
 
 use std::time::Duration;
@@ -38,6 +39,12 @@ enum Command {
     Authorize(authorize::Args),
     Allow(Allow),
     Revoke(Revoke),
+    /// Let the tenant attest a face, a fingerprint or a one-time code. Needs the password
+    #[command(after_help = "Example:\n  paycore wallet enable acc_mei face")]
+    Enable(methods::Args),
+    /// Disable such a method, and end the authorizations that it gave
+    #[command(after_help = "Example:\n  paycore wallet disable acc_mei face")]
+    Disable(methods::Args),
     Show(Show),
     /// Show an account's freezes, password state, limits, cards, authorizations and recent risk decisions
     #[command(after_help = "Example:\n  paycore wallet security acc_mei")]
@@ -150,6 +157,8 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Authorize(args) => authorize::run(args, context),
         Command::Download(args) => download::run(args, context),
         Command::Allow(args) => allow(args, context),
+        Command::Enable(args) => methods::enable(args, context),
+        Command::Disable(args) => methods::disable(args, context),
         Command::Revoke(args) => {
             let id = view::id(&args.authorization);
             let account = context.account(&args.account)?;

@@ -357,7 +357,11 @@ impl Directory for DirectoryApi {
         let checked = wire::raise::check(&self.api.follower.known(), *level, accept);
         let unlisted = || status::failure(wire::Failure::PeerBehind, None);
         checked.ok_or_else(unlisted)?.map_err(refused)?;
-        self.change(&grant, &call).await
+        let posted = self.change(&grant, &call).await?;
+        for decision in wire::raise::decisions(*level, accept) {
+            self.api.change_directory(grant.allow(decision), deadline).await?;
+        }
+        Ok(posted)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The `Wallets` service.
 
-use ledger::Rejection;
 use ledger::directory::{Name, SUPPORT_URL_BYTES_MAX};
+use ledger::{Feature, Rejection};
 use products::customer::Action;
 use products::customer::wallet::WalletAction;
 use tonic::{Code, Request, Response, Status};
@@ -123,6 +123,28 @@ impl Wallets for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let intent = grant.read(call.get_ref()).map(|intent| grant.attribute(intent));
         respond(self.writer.write(intent, caller).await.or_missing(Rejection::DeviceKeyNotFound))
+    }
+
+    async fn enable_verification_method(
+        &self,
+        call: Request<v1::EnableVerificationMethodRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let (owner, (method, password)) =
+            convert::enable_method(call.get_ref(), grant.context()).map_err(refused)?;
+        self.reads.require(Feature::EnabledMethods, caller.deadline).await?;
+        let action = |proof| Action::Wallet(WalletAction::EnableMethod(proof, method));
+        self.ask_with_password(owner, password, action, caller).await.map(Response::new)
+    }
+
+    async fn disable_verification_method(
+        &self,
+        call: Request<v1::DisableVerificationMethodRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        self.reads.require(Feature::EnabledMethods, caller.deadline).await?;
+        respond(self.writer.write(Ok(intent), caller).await.or_missing(Rejection::PasswordNotSet))
     }
 
     async fn get_protection(

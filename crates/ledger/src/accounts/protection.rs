@@ -104,6 +104,12 @@ impl Directory {
     pub fn protects_by_default(&self, tenant: TenantId) -> bool {
         self.get(&Name::ProtectedByDefault(tenant)) == Some(&Record::Switch(true))
     }
+
+    /// Whether a tenant's wallets from before [`Feature::EnabledMethods`] have every method until they choose.
+    #[must_use]
+    pub fn keeps_methods(&self, tenant: TenantId) -> bool {
+        self.get(&Name::KeptMethods(tenant)).is_some()
+    }
 }
 
 impl Present<'_> {

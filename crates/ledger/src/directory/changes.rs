@@ -112,6 +112,9 @@ impl Ledger {
             Name::Biller(..) if !self.has(Feature::HouseholdBills) => {
                 Err(Rejection::InvalidCommand)
             }
+            Name::KeptMethods(_) => {
+                self.has(Feature::EnabledMethods).then_some(()).ok_or(Rejection::InvalidCommand)
+            }
             Name::Biller(tenant, account) => self.directory.check_biller(*tenant, *account),
             Name::Tenant(_)
             | Name::SupportUrl(_)

@@ -163,6 +163,7 @@ impl Command {
             Self::Direct { name: Name::ErasedAliases(_), .. }
             | Self::Direct { record: Record::DeletedAlias(_), .. } => Feature::Erasure.level(),
             Self::Direct { name: Name::Biller(..), .. } => Feature::HouseholdBills.level(),
+            Self::Direct { name: Name::KeptMethods(_), .. } => Feature::EnabledMethods.level(),
             Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
             Self::Direct { name: Name::LendingCap(..) | Name::LendingUsed(..), .. } => {
                 Feature::LendingCaps.level()

@@ -70,6 +70,8 @@ pub enum Name {
     ErasedAliases(u8),
     /// An account that may send household bills, with the API's number for its kind. The tenant sets it.
     Biller(TenantId, AccountId),
+    /// The operator's decision that a tenant's earlier wallets keep the verification methods that they never had to enable.
+    KeptMethods(TenantId),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -159,7 +161,7 @@ impl Name {
                 | (Self::Alias(..), Record::Alias(_))
                 | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
                 | (Self::ProtectedByDefault(_) | Self::Setting(..), Record::Switch(_))
-                | (Self::Asset(..), Record::Allowed)
+                | (Self::Asset(..) | Self::KeptMethods(_), Record::Allowed)
                 | (Self::MerchantFee(..), Record::Gone)
                 | (Self::Biller(..), Record::Number(_) | Record::Gone)
                 | (Self::ClosedThrough(_), Record::Date(_))
@@ -200,6 +202,7 @@ impl Name {
             | Self::AllTenants
             | Self::MerchantFee(..)
             | Self::Biller(..)
+            | Self::KeptMethods(_)
             | Self::ClosedThrough(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
@@ -236,6 +239,7 @@ impl Name {
             | Self::Asset(..)
             | Self::MerchantFee(..)
             | Self::Biller(..)
+            | Self::KeptMethods(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
             | Self::LendingCap(..)

@@ -1036,6 +1036,10 @@ generate::rejections! {
         #[error("a wallet has at most 5 device keys")]
         #[action("Remove one, then use a new idempotency key.")]
         TooManyDeviceKeys,
+        #[code("METHOD_NOT_ENABLED", 664, PRECONDITION)]
+        #[error("the wallet has not enabled this verification method")]
+        #[action("Authorize with the payment password, or let the customer enable the method with it. The idempotency key stays free.")]
+        MethodNotEnabled,
     }
 }
 

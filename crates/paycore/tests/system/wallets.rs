@@ -9,6 +9,7 @@
 
 mod consent;
 mod device_keys;
+mod methods;
 mod operations;
 mod race;
 mod table;

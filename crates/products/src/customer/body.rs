@@ -86,6 +86,8 @@ pub struct Body {
     pub(super) payout_lost_at: Time,
     /// The same for a debit of one of the cards.
     pub(super) debit_lost_at: Time,
+    /// `None` if the owner has neither set a password nor chosen a method since methods need enabling.
+    pub(super) methods: Option<wallet::Methods>,
 }
 
 impl Body {
@@ -118,6 +120,7 @@ impl Body {
             device_keys: Vec::new(),
             payout_lost_at: Time(0),
             debit_lost_at: Time(0),
+            methods: None,
         }
     }
 

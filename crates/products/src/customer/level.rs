@@ -83,6 +83,7 @@ impl Leveled for WalletAction {
                 Scope::Bills(_) => Feature::HouseholdBills,
             },
             Self::Consent(..) => Feature::BoundConsent,
+            Self::EnableMethod(..) | Self::DisableMethod(_) => Feature::EnabledMethods,
         };
         feature.level()
     }

@@ -309,6 +309,28 @@ fn the_method_is_recorded_and_has_its_own_limit() {
 }
 
 #[test]
+fn an_earlier_wallet_has_the_methods_that_the_operator_has_kept() {
+    let mut scene = Scene::new(ledger::feature::LEVEL_5, Layout::SameShard, 1);
+    scene.protect();
+    let (kept, payments) = (Name::KeptMethods(scene.payer.tenant), [(Payee::of(person(2)), 1)]);
+    let attest = |scene: &mut Scene| {
+        [Method::Face, Method::OneTimeCode]
+            .map(|method| scene.wallet(bound(Verification::Attested(method), &payments)))
+    };
+    let refused = Err(Rejection::MethodNotEnabled);
+    assert_eq!(attest(&mut scene), [Ok(()); 2]);
+    scene.raise_level_to(ledger::feature::LEVEL_6);
+    assert_eq!(attest(&mut scene), [refused; 2]);
+    scene.direct(kept, Record::Allowed).unwrap();
+    assert_eq!(attest(&mut scene), [Ok(()); 2]);
+    scene.wallet(WalletAction::DisableMethod(Method::Face)).unwrap();
+    scene.restart();
+    assert_eq!(attest(&mut scene), [refused, Ok(())]);
+    scene.act(&Action::Password { old: Some(RIGHT), new: Some(WRONG) }).unwrap();
+    assert_eq!(attest(&mut scene), [refused; 2]);
+}
+
+#[test]
 fn a_session_that_guesses_a_removed_password_sets_no_new_one() {
     let mut scene = Scene::new(LEVEL_MAX, Layout::SameShard, 1);
     scene.protect();

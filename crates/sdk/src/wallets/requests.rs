@@ -10,7 +10,7 @@ use wire::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
 use crate::credit::{Instalments, LineId};
 use crate::money::Money;
 
-/// How the payer was verified. The caller attests all but the password.
+/// How the payer was verified. The caller attests all but the password, which needs [`crate::Client::enable_method`].
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Verification<'a> {
@@ -22,6 +22,28 @@ pub enum Verification<'a> {
     Face,
     /// A fingerprint.
     Fingerprint,
+}
+
+/// A method that the tenant attests, once the wallet has enabled it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum AttestedMethod {
+    /// A one-time code.
+    OneTimeCode,
+    /// Face recognition.
+    Face,
+    /// A fingerprint.
+    Fingerprint,
+}
+
+impl AttestedMethod {
+    pub(super) const fn to_proto(self) -> VerificationMethod {
+        match self {
+            Self::OneTimeCode => VerificationMethod::OneTimeCode,
+            Self::Face => VerificationMethod::Face,
+            Self::Fingerprint => VerificationMethod::Fingerprint,
+        }
+    }
 }
 
 /// One payment to authorize.

@@ -24,7 +24,7 @@ pub(super) const TIME: &str =
     "missing or not a valid timestamp; give seconds since 1970 and nanos from 0 to 999999999";
 
 /// A change of the directory.
-pub(super) fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> Intent {
+pub(crate) fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> Intent {
     let command = Command::Direct { books: AccountId::from_u128(0), name, record };
     Intent { request: Request { key, tenant, command }, made: None, payer: None }
 }

@@ -57,6 +57,8 @@ impl Operator {
         let view = self.led().await?;
         is_known(&view, level)?;
         if in_force(&view) >= level {
+            // An interrupted raise may not have recorded them.
+            self.record_decisions(level, accept).await?;
             return Ok(None);
         }
         let now = self.check_answers(level, accept).await?;
@@ -69,8 +71,22 @@ impl Operator {
         confirm(&self.screen, &what, &level.to_string(), yes)?;
         let step = format!("raise the feature level to {level}");
         self.raise_one(level, &step).await?;
+        self.record_decisions(level, accept).await?;
         self.say_done(&step);
         Ok(Some(step))
+    }
+
+    async fn record_decisions(&mut self, level: u32, accept: &[String]) -> Result<(), Failure> {
+        for decision in wire::raise::decisions(level, accept) {
+            let mut perhaps_until = None;
+            loop {
+                let (meta, leader) = self.meta_leader().await?;
+                let decided = self.admin.decide(&leader, meta, &decision.request).await;
+                let Err(failure) = decided else { break };
+                self.later(&"record an answer", failure, &mut perhaps_until).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Fails with the open questions of a raise, or returns the level in force.

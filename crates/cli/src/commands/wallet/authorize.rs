@@ -30,7 +30,7 @@ pub(super) struct Args {
     /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// How the payer was verified. You attest all but the password
+    /// How the payer was verified. You attest all but the password, after `paycore wallet enable`
     #[arg(long, value_enum, default_value = "password")]
     method: Method,
     /// The --idempotency-key that the payment will have. Required for an offer, an envelope or a printed code

@@ -3,6 +3,7 @@
 mod security;
 
 use client::{Authorization, Protection, StandingAuthorization};
+use serde_json::Value;
 use transcode::to_json;
 use wire::proto::v1::{self, AuthorizedKind};
 
@@ -47,6 +48,9 @@ impl View {
 
     pub(super) fn protection(all: &Protection) -> Self {
         let mut lines = vec![state(all.is_protected).to_owned()];
+        let json = to_json(all);
+        let methods = json.get("enabled_methods").and_then(Value::as_array).into_iter().flatten();
+        lines.extend(methods.filter_map(Value::as_str).map(|it| format!("{it} is enabled")));
         lines.extend(all.authorizations.iter().map(|one| Self::bound(one).text));
         lines.extend(all.standing_authorizations.iter().map(|one| Self::standing(one).text));
         lines.extend(all.device_keys.iter().map(|key| {
@@ -60,7 +64,7 @@ impl View {
         lines.extend(all.limits.iter().map(|v1::WalletLimit { name, max, left, .. }| {
             format!("{name:<18} {:>16} left of {}", money(left.as_ref()), money(max.as_ref()))
         }));
-        Self { json: to_json(all), text: lines.join("\n") }
+        Self { json, text: lines.join("\n") }
     }
 
     pub(super) fn defaults(is_protected: bool) -> Self {

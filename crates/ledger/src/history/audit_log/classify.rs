@@ -154,6 +154,9 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         Name::Biller(tenant, account) => {
             of_tenant(*tenant, format!("bills from {account} {permission}"))
         }
+        Name::KeptMethods(tenant) => {
+            of_tenant(*tenant, "earlier wallets keep their verification methods".to_owned())
+        }
         Name::ClosedThrough(tenant) => {
             let Record::Date(date) = record else { return None };
             of_tenant(*tenant, format!("books closed through {date}"))

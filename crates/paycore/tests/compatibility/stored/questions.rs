@@ -64,6 +64,33 @@ fn the_raise_waits_for_each_answer() {
 }
 
 #[test]
+fn earlier_wallets_keep_their_methods_if_the_operator_says_so() {
+    for is_by_api in [false, true] {
+        let (_fixture, deployment) = start_at_level_5(Release::V0_5);
+        let api = &deployment.api;
+        let open = || {
+            let wallet = text(&api.post("accounts", json!({ "currency_code": "CNY" }))["resource"]);
+            api.post(&format!("{wallet}/password:set"), json!({ "new_password": "834159" }));
+            wallet
+        };
+        let has_face = |wallet: &str| {
+            let shown = deployment.cli(&format!("wallet show {wallet}"));
+            shown.to_string().contains("face")
+        };
+        let earlier = open();
+        let raise = deployment.raise_command().replace("end-methods:0", "keep-methods:0");
+        if is_by_api {
+            let (_, answers) = raise.split_once("--yes").unwrap();
+            deployment.cli(&format!("directory raise-level 6{answers}"));
+        } else {
+            assert_eq!(deployment.cluster.run(&raise).0, 0, "{raise}");
+        }
+        until("only the earlier wallet has it", || (!has_face(&open())).then_some(()));
+        until("the answer is recorded", || has_face(&earlier).then_some(()));
+    }
+}
+
+#[test]
 fn a_transaction_from_before_level_5_needs_the_accounts_of_its_legs() {
     let (mut fixture, mut deployment) = start_at_level_5(Release::V0_4);
     let (api, names) = (&deployment.api, &fixture.manifest.recording.level_3[0].names);
@@ -76,7 +103,7 @@ fn a_transaction_from_before_level_5_needs_the_accounts_of_its_legs() {
         assert!(refused.answer.to_string().contains("is ambiguous"), "{refused:?}");
     };
     assert_refused();
-    deployment.operate("raise-level 6 --yes");
+    deployment.raise_to_newest_level();
     assert_refused();
     let mut named = bare.clone();
     named["legs"][0]["debit_account"] = json!(buyer);

@@ -334,7 +334,7 @@ impl Trial<'_> {
         if self.plan.payer == Payer::Protected {
             self.scene.run(client, "session.secret = CreateCustomerSession account:'$a'")?;
             for payment in &self.row.consents {
-                let fields = format!("method:VERIFICATION_METHOD_FACE payments {{ {payment} }}");
+                let fields = format!("password:'834159' payments {{ {payment} }}");
                 self.scene.run(client, &format!("CreateAuthorization account:'$a' {fields}"))?;
             }
         }

@@ -97,6 +97,7 @@ fn a_lender_key_decides_for_its_tenant_and_spends_nothing() {
 fn every_use_of_a_protected_wallets_line_needs_its_authorization() {
     let scene = Scene::start();
     scene.with_input("834159", "password set me");
+    scene.with_input("834159", "wallet enable me face");
     scene.json("wallet protect me");
     for (operation, payment) in [
         ("pay me shop 30 --periods 3", "shop 30 --credit pay-later --periods 3"),

@@ -52,6 +52,8 @@ fn tell(mut script: Script, story: &str) -> Result<(), String> {
 /// One form goes to the spare of the session's key, and the other to the customer's scope. Each must see the other.
 fn two_forms_of_an_offer_race_for_a_rejected_key(mut script: Script) -> Result<(), String> {
     script.step(r#"$me/password:set {"new_password": "$password"}"#)?;
+    script
+        .step(r#"$me/verification-methods:enable {"method": "face", "password": "$password"}"#)?;
     script.step(r#"$other = as $operator accounts {"currency_code": "CNY"}"#)?;
     for round in 0..6 {
         let key = format!("race-{round}");

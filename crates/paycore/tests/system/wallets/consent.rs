@@ -75,6 +75,7 @@ fn try_row(script: &mut Script, row: &str) -> Result<(), String> {
     script.run(row, "given")?;
     script.step(set_password)?;
     script.step("$me:protect {}")?;
+    enable_face(script, row)?;
 
     if consent.as_deref() != Some(check_password) {
         script.step(check_password)?;
@@ -107,6 +108,7 @@ fn try_signed(script: &mut Script, row: &str) -> Result<(), String> {
     script.run(row, "given")?;
     script.step(r#"$me/password:set {"new_password": "$password"}"#)?;
     script.step("$me:protect {}")?;
+    enable_face(script, row)?;
     let key = phone.public_key();
     script.step(&format!(
         r#"$phone/name = $me/device-keys {{"password": "$password", "public_key": "{key}"}}"#
@@ -139,6 +141,14 @@ fn try_signed(script: &mut Script, row: &str) -> Result<(), String> {
     send(signed.clone())?;
     let again = send(signed)?;
     if again["replayed"] == true { Ok(()) } else { Err(format!("no replay: {again}")) }
+}
+
+/// Most rows do not need it, and are spared the hash.
+fn enable_face(script: &mut Script, row: &str) -> Result<(), String> {
+    if !row.contains(r#""method": "face""#) {
+        return Ok(());
+    }
+    script.step(r#"$me/verification-methods:enable {"method": "face", "password": "$password"}"#)
 }
 
 fn with_password(script: &Script, step: &str) -> String {

@@ -98,7 +98,10 @@ async fn prepare(client: &Client, number: usize) -> Wallet {
             (order.is_none(), scene.direct(path(4)).1),
         ]);
     }
-    client.authorize(&NewAuthorization::new(wallet, Verification::Face, payments)).await.unwrap();
+    client
+        .authorize(&NewAuthorization::new(wallet, Verification::Password(PASSWORD), payments))
+        .await
+        .unwrap();
     Wallet { id: wallet, day_max, calls }
 }
 

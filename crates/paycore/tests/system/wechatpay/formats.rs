@@ -153,9 +153,10 @@ fn code_url_in_a_wallet(site: &Site, url: &str) {
     cli("account open --currency CNY --opening 100.00 --protected --alias acc_mei");
     let typed = site.cluster.home.path().join("password");
     std::fs::write(&typed, "246810\n").unwrap();
-    let mut set = site.cluster.command("password set acc_mei");
-    assert!(set.stdin(std::fs::File::open(typed).unwrap()).output().unwrap().status.success());
-    cli(&format!("wallet authorize {payment} --method face"));
+    for words in ["password set acc_mei", &format!("wallet authorize {payment}")] {
+        let (mut command, input) = (site.cluster.command(words), std::fs::File::open(&typed));
+        assert!(command.stdin(input.unwrap()).output().unwrap().status.success(), "{words}");
+    }
     let session = cli("session create acc_mei");
     cli(&format!("pay {payment} --api-key {}", session["secret"].as_str().unwrap()));
     assert_eq!(cli("charge find acc_shop W-1")["state"], "paid");

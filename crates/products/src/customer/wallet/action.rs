@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::{
     AccountId, Amount, Currency, DeviceKeyId, Effect, Limit, Order, Present, Rejection, Report,
-    Step,
+    Step, TenantId,
 };
 
 use super::{
@@ -21,7 +21,7 @@ use crate::tables::Authorizations;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Verification {
     Password(Proof),
-    /// Any other method, attested by the tenant.
+    /// Any other method, attested by the tenant. The wallet must have enabled it.
     Attested(Method),
     /// The request's own signature.
     Signed,
@@ -67,6 +67,9 @@ pub enum WalletAction {
     RevokeKey(DeviceKeyId),
     /// Gives the signature of this action as the consent to a request.
     SignedConsent(RequestDigest),
+    /// Lets the tenant attest a method.
+    EnableMethod(Proof, Method),
+    DisableMethod(Method),
 }
 
 impl WalletEvent {
@@ -80,6 +83,7 @@ impl WalletAction {
         match *self {
             Self::Unprotect(proof)
             | Self::Consent(proof, _)
+            | Self::EnableMethod(proof, _)
             | Self::AuthorizeStanding { proof, .. }
             | Self::Enrol { proof, .. }
             | Self::Authorize { verification: Verification::Password(proof), .. } => Some(proof),
@@ -87,6 +91,7 @@ impl WalletAction {
             | Self::Revoke(_)
             | Self::Authorize { .. }
             | Self::RevokeKey(_)
+            | Self::DisableMethod(_)
             | Self::SignedConsent(_) => None,
         }
     }
@@ -127,14 +132,17 @@ impl WalletAction {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
                 body.revoke_all();
+                body.end_methods(present);
                 let revoked = body.access.end_sessions(body.account);
                 let ended = body.end_device_keys();
                 return Ok(switch(&body, false, present).with_all(ended).with(revoked));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
                 let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
-                let (id, method) =
-                    (AuthorizationId::new(nonce, now), method(&body, verification, present)?);
+                let (id, method) = (
+                    AuthorizationId::new(nonce, now),
+                    method(&body, verification, record.tenant, present)?,
+                );
                 let bound = payments.into_iter().map(|(payee, amount)| Authorized {
                     id,
                     method,
@@ -177,6 +185,11 @@ impl WalletAction {
                 events.first().ok_or(Rejection::DeviceKeyNotFound)?;
                 return Ok(body.step().with_all(events));
             }
+            Self::EnableMethod(_, method) | Self::DisableMethod(method) => {
+                let is_on = matches!(self, Self::EnableMethod(..));
+                body.switch_method(method, is_on, record.tenant, present.directory)?;
+                return Ok(body.step().report(EventKind::CustomerChanged.to(body.account)));
+            }
             Self::Revoke(id) => {
                 revoke(&mut body, id)?;
                 WalletEvent::Revoked(id)
@@ -198,6 +211,7 @@ fn switch(body: &Body, is_on: bool, present: Present<'_>) -> Step {
 fn method(
     body: &Body,
     verification: Verification,
+    tenant: TenantId,
     present: Present<'_>,
 ) -> Result<Method, Rejection> {
     body.password.ok_or(Rejection::PasswordNotSet)?;
@@ -210,7 +224,10 @@ fn method(
         Verification::Attested(Method::Password | Method::DeviceKey) => {
             Err(Rejection::InvalidCommand)
         }
-        Verification::Attested(method) => Ok(method),
+        Verification::Attested(method) => {
+            let mut enabled = body.enabled_methods(tenant, present.directory);
+            enabled.find(|one| *one == method).ok_or(Rejection::MethodNotEnabled)
+        }
     }
 }
 

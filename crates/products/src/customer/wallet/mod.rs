@@ -13,6 +13,7 @@ mod consent;
 mod device_keys;
 pub(crate) mod guard;
 mod limits;
+mod methods;
 mod scheduled;
 mod state;
 
@@ -24,6 +25,7 @@ pub use authorization::{
 pub(super) use consent::Consented;
 pub use device_keys::{CREDENTIAL_ID_BYTES_MAX, DEVICE_KEYS_MAX, Device, DeviceKey, PublicKey};
 pub use limits::Allowance;
+pub(super) use methods::Methods;
 pub use scheduled::Scheduled;
 pub(super) use state::{Consent, Wallet};
 

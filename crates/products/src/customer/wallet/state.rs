@@ -164,6 +164,7 @@ impl Body {
             effects.extend(report.map(Effect::Report));
         }
         self.revoke_all();
+        self.end_methods(present);
         effects.extend(self.end_device_keys());
         effects
     }

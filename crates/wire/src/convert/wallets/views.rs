@@ -34,6 +34,10 @@ pub fn protection(
     let limits = body.allowances(account.protected, directory, now);
     v1::Protection {
         is_protected: account.protected,
+        enabled_methods: body
+            .enabled_methods(account.tenant, directory)
+            .map(verification)
+            .collect(),
         authorizations: bound.map(|payments| authorization(payments, wallet)).collect(),
         standing_authorizations: explicit.chain(repayments).collect(),
         limits: limits.into_iter().filter_map(|one| limit(one, account.currency)).collect(),
