@@ -81,7 +81,7 @@ export const TABLES = [
     ['paying', 'Paying the payee', '正在付款'],
     ['done', 'Successful', '交易成功'],
     ['refunded', but('Nothing reached the card', 'balance'), but('款项未到卡', '余额')],
-    ['refunded', 'payee was not paid', '未能付给收款方', { kind: 'payment' }],
+    ['refunded', but('payee was not paid.*Returned to you', 'Declined'), but('未能付给收款方.*已退回', '被拒绝'), { kind: 'payment' }],
   ]],
   ['PlanEntryState', 'entry', [
     ['scheduled', 'Scheduled.*Cancel the plan', '已预约'],

@@ -27,4 +27,4 @@
 {:else}
   <Status tone="busy" title={t('In progress', '处理中')} text={t('You can leave this page. Do not pay again.', '可以离开此页，请勿重复支付。')} />
 {/if}
-{#if latest.data?.progress}<Progress stages={latest.data.progress} />{/if}
+{#if latest.data?.progress}<Progress stages={latest.data.progress} kind={latest.data.kind} />{/if}

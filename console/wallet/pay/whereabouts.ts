@@ -11,7 +11,7 @@ export async function whereabouts({ name, kind, progress }: Partial<Repayment> =
   if (!last) return t('It was never paid. No money has moved.', '交易未付款，资金未变动。');
   if (last.stage === 'not_funded') return t('The bank declined it. Nothing was taken from your card.', '银行扣款失败，未从银行卡扣款。');
   if (kind === 'payment') {
-    return t('The payee was not paid. The money from your card went to your balance, or back to the card if your wallet was frozen meanwhile.', '未能付给收款方，银行卡扣款已转入余额；若其间钱包被冻结，则退回银行卡。');
+    return t('The payee was not paid. The money goes back to your card, or else stays in your balance.', '未能付给收款方，扣款将退回银行卡；未能退回的留在余额中。');
   }
   // A loan to a card and a closed wallet's payout are withdrawals too, and neither returns to the balance.
   const [postings, closure] = await Promise.all([postingsAt(Date.parse(last.reach_time)), get<Closure>(`${session.account}/closure`)]);

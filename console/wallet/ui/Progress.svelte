@@ -5,12 +5,14 @@
   import type { Repayment } from '../api/resources';
   import { word } from '../text/words';
 
-  let { stages }: { stages: Repayment['progress'] } = $props();
+  let { stages, kind }: { stages: Repayment['progress']; kind?: Repayment['kind'] } = $props();
+  // A payment is refunded only after the bank has paid.
+  const refunded = $derived(kind === 'payment' ? t('Returned to you', '已退回') : t('Declined', '被拒绝'));
 </script>
 
 <ol>
   {#each stages as { stage, reach_time }, index (index)}
-    <li class={{ failed: ['refunded', 'not_funded'].includes(stage) }}><span class="grow">{stage === 'refunded' ? t('Declined', '被拒绝') : word(stage)}</span><small>{time(reach_time).slice(5)}</small></li>
+    <li class={{ failed: ['refunded', 'not_funded'].includes(stage) }}><span class="grow">{stage === 'refunded' ? refunded : word(stage)}</span><small>{time(reach_time).slice(5)}</small></li>
   {/each}
 </ol>
 

@@ -340,6 +340,8 @@ features! {
         FirstPasswords,
         /// A tenant can attest a face, a fingerprint or a one-time code that the wallet has not enabled.
         EnabledMethods,
+        /// A wallet can pay an order while its card's bank is asked to pay the same order, and card money that its payee refuses stays in the wallet.
+        ExclusiveCardPayments,
     }
 
     LEVEL_NEXT {

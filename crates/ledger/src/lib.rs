@@ -143,8 +143,8 @@ pub use orders::movement::{Clearing, Draw, Movement, Payout};
 pub use orders::new_share::NewShare;
 pub use orders::order::{BODY_BYTES_MAX, Order};
 pub use orders::product::{
-    EventRules, Input, Links, NoProducts, OrdersOfAccount, Present, Product, Products, Purpose,
-    RefundWatch, Successor, Trigger,
+    EventRules, FundedPayment, Input, Links, NoProducts, OrdersOfAccount, Present, Product,
+    Products, Purpose, RefundWatch, Successor, Trigger,
 };
 pub use orders::receivables::Receivables;
 pub use orders::step::{Effect, Making, NOTE_BYTES_MAX, Next, Report, Spending, Step};

@@ -83,6 +83,8 @@ pub(crate) struct Effects {
     pub(crate) charges: BTreeMap<OrderId, (u64, u64)>,
     /// The charges that were paid by card, with the cardholder's account.
     pub(crate) by_card: BTreeMap<OrderId, AccountId>,
+    /// The card debits that a closed charge refused: the cardholder's account, and the amount in minor units.
+    pub(crate) refused_by_card: Vec<(AccountId, u64)>,
     pub(crate) envelopes: BTreeMap<OrderId, envelope::Terms>,
     /// The expiry of each paid short-lived envelope, in the log time of the sender's shard.
     pub(crate) brief: BTreeMap<OrderId, Time>,
@@ -397,6 +399,8 @@ impl Effects {
                     self.count(payer, &[Count::Out], minor);
                     self.by_card.insert(charge, payer);
                     payers.insert(charge, (payer, minor));
+                } else {
+                    self.refused_by_card.push((payer, minor));
                 }
             }
         }

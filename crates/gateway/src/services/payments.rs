@@ -2,7 +2,8 @@
 
 use access::{MacKey, Secrets};
 use ledger::directory::is_name;
-use ledger::{AccountId, TenantId, Time};
+use ledger::{AccountId, AccountKind, OrderId, Rejection, TenantId, Time};
+use products::merchant;
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{
@@ -10,9 +11,11 @@ use wire::convert::{
     timestamp,
 };
 use wire::proto::v1;
+use wire::status;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
+use crate::reads::ReadOptions;
 use crate::write::Caller;
 
 /// The lifetime of a payment code.
@@ -95,8 +98,39 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         self.ensure_customer(grant, key, new.payer, &caller).await?;
+        self.check_card_can_pay(grant, &new, &caller).await?;
         self.writer.guard_sources(&mut new.order.pay, &caller).await?;
         self.pay_charge(new.order, grant.sender(), caller).await
+    }
+
+    /// Refuses to debit a card for a charge that will not take the money. The payer's shard cannot see the charge. If this
+    /// read cannot either, as with another tenant's, the ledger sends refused money back to the card.
+    async fn check_card_can_pay(
+        &self,
+        grant: &Grant,
+        NewPayment { payment, order, .. }: &NewPayment,
+        caller: &Caller,
+    ) -> Result<(), Status> {
+        let is_new_debit =
+            payment.from.is_some() && order.make.is_none() && !caller.can_only_replay();
+        let charge = OrderId::of_payee(payment.payee)
+            .filter(|id| is_new_debit && id.kind() == Some(AccountKind::Charge));
+        let Some(charge) = charge else { return Ok(()) };
+        let (reads, deadline) = (&self.reads, caller.deadline);
+        let found = reads.order(grant.context(), charge, ReadOptions::fresh(deadline)).await;
+        let Ok((charge, now, _)) = found else { return Ok(()) };
+        let body = merchant::Body::of(&charge);
+        if body.state(&charge, now) == merchant::State::Unpaid
+            && body.terms.amount == payment.amount
+        {
+            return Ok(());
+        }
+        // A retry gets the outcome of its key.
+        let key = order.pay.request.scoped_key();
+        if reads.is_known(&key, deadline).await? {
+            return Ok(());
+        }
+        Err(status::rejection(&Rejection::OrderNotPayable, false))
     }
 
     pub(crate) async fn create_payment_code(

@@ -41,6 +41,10 @@ impl Ledger {
             return Err(Rejection::SameAccount);
         }
         let payer = self.owned(&debit, tenant)?;
+        // A payment that was agreed earlier is the card's own.
+        if agreed_at.is_none() {
+            self.check_sole_payment(debit, credit)?;
+        }
         let origin = self.origin_in(tenant, agreed_at, currency);
         let payment = || LocalPayment { payer, credit, amount, currency, origin, approval };
         if !self.is_here(&credit) {

@@ -19,7 +19,7 @@ use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::orders::order::Order;
-use crate::orders::product::{Links, NoProducts, Products, RefundWatch};
+use crate::orders::product::{FundedPayment, Links, NoProducts, Products, RefundWatch};
 use crate::protocol::message::privacy::KeyId;
 
 /// An order with its cached digest contribution, so that a change need not rehash the old state.
@@ -83,6 +83,7 @@ struct Linked {
     awaited: Counts,
     watching: BTreeSet<(RefundWatch, OrderId)>,
     grouped: BTreeSet<(u128, OrderId)>,
+    funding: BTreeSet<(FundedPayment, OrderId)>,
     followed: HashSet<AccountId, Fixed>,
 }
 
@@ -107,6 +108,12 @@ impl Linked {
                 self.grouped.remove(&(name, order.id));
             }
             self.grouped.extend(new.group.map(|name| (name, order.id)));
+        }
+        if let Some(payment) = old.funds {
+            self.funding.remove(&(payment, order.id));
+        }
+        if let Some(payment) = new.funds {
+            self.funding.insert((payment, order.id));
         }
         if let Some(account) = old.follows {
             self.followed.remove(&account);
@@ -251,6 +258,13 @@ impl Orders {
     pub(crate) fn group(&self, name: u128) -> impl Iterator<Item = &Order> {
         let all = (name, OrderId::from_u128(0))..=(name, OrderId::from_u128(u128::MAX));
         self.linked.grouped.range(all).filter_map(|(_, id)| self.get(id))
+    }
+
+    #[inline]
+    pub(crate) fn is_funding(&self, payment: FundedPayment) -> bool {
+        let funding = &self.linked.funding;
+        let all = (payment, OrderId::from_u128(0))..=(payment, OrderId::from_u128(u128::MAX));
+        !funding.is_empty() && funding.range(all).next().is_some()
     }
 
     /// The order that is notified when order `of` refunds account `to`.

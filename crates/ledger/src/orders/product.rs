@@ -378,6 +378,17 @@ pub struct Links {
     pub group: Option<u128>,
     /// The refunds that the order is notified of.
     pub watches: Option<RefundWatch>,
+    /// The order for which this one is getting money from a bank.
+    pub funds: Option<FundedPayment>,
+}
+
+/// A payment to an order that waits for a bank's money. Until then its payer cannot pay that order in another way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FundedPayment {
+    /// An account of the waiting order's shard.
+    pub payer: AccountId,
+    /// A payee id of an order on any shard.
+    pub payee: AccountId,
 }
 
 /// A subscription to refunds. Each [`Amount`] comes as [`Trigger::Told`], in the entry that credits it.
@@ -463,6 +474,14 @@ impl<'a> Present<'a> {
     #[must_use]
     pub fn freeze(self, account: AccountId, tenant: TenantId) -> Option<FreezeScope> {
         self.ledger.freeze_of(account, tenant)
+    }
+
+    /// Checks that no [`FundedPayment`] from the payer to this payee is waiting.
+    ///
+    /// # Errors
+    /// [`Rejection::PaymentInProgress`].
+    pub fn check_sole_payment(self, payer: AccountId, payee: AccountId) -> Result<(), Rejection> {
+        self.ledger.check_sole_payment(payer, payee)
     }
 
     /// Checks an account that a tenant's new order will pay later.

@@ -1040,6 +1040,10 @@ generate::rejections! {
         #[error("the wallet has not enabled this verification method")]
         #[action("Authorize with the payment password, or let the customer enable the method with it. The idempotency key stays free.")]
         MethodNotEnabled,
+        #[code("PAYMENT_IN_PROGRESS", 730, PRECONDITION)]
+        #[error("the payer's card is already paying this order, and its bank has not answered")]
+        #[action("Wait until that card payment has ended. If its bank declines, pay again with a new idempotency key.")]
+        PaymentInProgress,
     }
 }
 

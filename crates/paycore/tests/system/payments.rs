@@ -177,23 +177,24 @@ fn by_cards(run: &Run) {
     });
     let made = run.done(&format!("charge create {shop} 250.00 --currency CNY"));
     let charge = made["charge"].as_str().unwrap();
-    let asked = run.done(&format!("pay {lin} {charge} 250.00 --currency CNY --card salary"));
+    let pay = |amount, key| {
+        format!("pay {lin} {charge} {amount} --currency CNY --card salary --idempotency-key {key}")
+    };
+    run.refused(&pay("250.01", "mistyped"), &["ORDER_NOT_PAYABLE"]);
+    let asked = run.done(&pay("250.00", "first-tab"));
     let payment = asked["repayment"].as_str().unwrap();
     let payment = run.done(&format!("repayment show {payment} --wait"));
     let seen = (&payment["kind"], &payment["state"], &payment["payee"]);
     assert_eq!(seen, (&json!("payment"), &json!("done"), &json!(format!("charges/{charge}"))));
     assert_eq!((run.balance(lin), &run.charge(&made)["state"]), (40_000, &json!("paid")));
-    // The charge is already paid, so the card's money goes to the payer's wallet.
-    let asked = run.done(&format!("pay {lin} {charge} 250.00 --currency CNY --card salary"));
-    let payment = asked["repayment"].as_str().unwrap();
-    assert_eq!(run.done(&format!("repayment show {payment} --wait"))["state"], "refunded");
-    assert_eq!(run.balance(lin), 65_000);
+    run.refused(&pay("250.00", "second-tab"), &["ORDER_NOT_PAYABLE"]);
+    assert_eq!(run.done(&pay("250.00", "first-tab"))["repayment"], asked["repayment"]);
     run.done(&format!("charge refund {charge} 50.00 --currency CNY"));
     until("the refund is on the card", || {
         let (_, events, _) = run.cluster.run(&format!("event list {lin} --without-postings"));
         events.contains("card_refund.done").then_some(())
     });
-    assert_eq!(run.balance(lin), 65_000);
+    assert_eq!(run.balance(lin), 40_000);
 
     let sent = run.done(&format!("envelope send {lin} --total 10.00 --shares 1 --card salary"));
     let envelope = sent["envelope"].as_str().unwrap();
@@ -201,7 +202,7 @@ fn by_cards(run: &Run) {
         (run.done(&format!("envelope show {envelope}"))["state"] == "open").then_some(())
     });
     run.done(&format!("envelope claim {envelope} {shop}"));
-    assert_eq!(run.balance(lin), 65_000);
+    assert_eq!(run.balance(lin), 40_000);
 }
 
 /// Each repayment is listed once across pages, whether a card or the account paid it.
@@ -213,7 +214,7 @@ fn a_cards_history(run: &Run) {
         let all = listed.as_array().unwrap().iter();
         all.map(|one| one["kind"].as_str().unwrap().to_owned()).collect()
     };
-    let by_card = ["payment", "payment", "refund", "payment"];
+    let by_card = ["payment", "refund", "payment"];
     let all = kinds(&run.done(&format!("repayment list {lin}"))["repayments"]);
     assert_eq!(all, [&by_card[..], &["repayment"]].concat());
     let its = run.done(&format!("repayment list {lin} --card salary"));
@@ -265,7 +266,7 @@ fn over_http(run: &Run) {
     let forged = json!({ "merchant_account": shop, "amount": yuan(200), "payment_code": "paycore:payers/00" });
     let (status, said) = run.ask("forged", "/v1/charges:collect", &forged);
     assert_eq!((status, &said["code"]), (400, &json!("INVALID_FIELD")), "{said}");
-    assert_eq!(run.balance(lin), 64_700);
+    assert_eq!(run.balance(lin), 39_700);
 }
 
 /// Offers on several shards are accepted for closed accounts, and the operator pays them to another.

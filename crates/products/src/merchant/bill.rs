@@ -101,6 +101,10 @@ impl Bill {
         if why == Rejection::BillLinkNotFound {
             return body.close(order, now);
         }
+        // The customer is paying by card. The mandate is needed again only if the bank declines.
+        if why == Rejection::PaymentInProgress {
+            return self.wait(body, now, Some(RETRY_MS));
+        }
         let missed = (why != Rejection::AuthorizationNeeded).then(|| Missed::from(why));
         let failure = missed.filter(|_| missed != self.missed).map(BillChange::AutopayMissed);
         let reminder = self.reminders().rfind(|(at, _)| self.reminded_until < *at && *at <= now);

@@ -17,14 +17,15 @@
 //! so a still later report is booked in the same way by a separate order ([`late`]).
 //!
 //! In a card payment, the bank's money passes through the payer's account in two consecutive
-//! journals. If the payee cannot be paid, the money stays in the account. If the account was frozen
-//! during the bank call, the money bypasses it and returns to the card.
+//! journals. If the payee cannot be paid, the money returns to the card. If the account was frozen
+//! during the bank call, the money bypasses it on that way back. While the bank is asked to pay an
+//! order, the account cannot pay that order from any other source.
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, Feature, FreezeScope, Input,
-    Limit, Links, Movement, Order, OrderId, Payout, Present, Product, Rejection, Spending, Step,
-    Time, Trigger, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, Feature, FreezeScope,
+    FundedPayment, Input, Limit, Links, Movement, Order, OrderId, Payout, Present, Product,
+    Rejection, Spending, Step, Time, Trigger, codec,
 };
 
 use crate::bank::{BankPayment, Fate, Word};
@@ -308,7 +309,7 @@ impl Product for Repayments {
             }
             State::Done | State::Refunded => None,
         });
-        Links { awaits, watches: refunds::watches(&body), ..Links::default() }
+        Links { awaits, watches: refunds::watches(&body), funds: funds(&body), ..Links::default() }
     }
 
     fn may_sleep(&self, order: &Order) -> bool {
@@ -343,6 +344,14 @@ impl Product for Repayments {
     }
 }
 
+/// An account can be paid any number of times, so only a payment to an order excludes others.
+fn funds(Body { terms, course, .. }: &Body) -> Option<FundedPayment> {
+    let course = course.as_ref().filter(|course| course.goal() == Goal::Payee)?;
+    let payee = terms.payee.filter(|payee| OrderId::of_payee(*payee).is_some())?;
+    matches!(course.state(), State::Funding | State::UnderWay)
+        .then_some(FundedPayment { payer: terms.account, payee })
+}
+
 fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     match trigger {
@@ -371,6 +380,9 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             // A refund could not leave the account.
             if body.course.is_some_and(|course| course.state() == State::Done) {
                 return Ok(refunds::wait(body, now));
+            }
+            if refunds::is_returning(order, &body, present) {
+                return Ok(refunds::keep_in_account(body, now));
             }
             // The order becomes due in the next millisecond, not in this entry.
             Ok(paid(body, false, now.plus_ms(1)))
@@ -424,6 +436,9 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     let stops = |scope| scope == FreezeScope::All || *kind != Kind::TopUp;
     if from.is_some() && present.freeze(*account, order.tenant).is_some_and(stops) {
         return Err(Rejection::AccountFrozen);
+    }
+    if let (Kind::Payment, Some(payee)) = (kind, terms.payee) {
+        present.check_sole_payment(*account, payee)?;
     }
     let left = Cards::at(present.directory, now).order_max(false);
     if amount.minor() > left && *kind != Kind::Refund {
@@ -668,6 +683,10 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Step {
             &refunded,
             present,
         );
+    }
+    if refunds::is_returning(order, &body, present) {
+        let Terms { account: payer, amount, .. } = body.terms;
+        return refunds::return_to_card(Draw { payer, amount }, &body, present);
     }
     if let Some(step) = continue_card_payment(&body, course, present) {
         return step;

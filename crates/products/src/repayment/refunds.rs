@@ -13,13 +13,13 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountKind, Amount, Draw, Effect, Feature, Making, Movement, OrderId, Payout, Present,
+    AccountKind, Amount, Draw, Effect, Feature, Making, Movement, Order, OrderId, Payout, Present,
     RefundWatch, Rejection, Step, Time, codec,
 };
 
 use super::order::{Body, DAY_MS, Terms, tell_customer};
 use crate::envelope::OPEN_MS;
-use crate::event::repayment::State;
+use crate::event::repayment::{Kind, State};
 use crate::model::charge::REFUND_DAYS;
 use crate::model::ids::{Wallet, charge_of, is_service_order};
 use crate::model::restore::may_have_run;
@@ -102,7 +102,26 @@ fn forward(payment: &Terms, amount: Amount, present: Present<'_>) -> Effect {
     Effect::Send(Wallet { tenant: wallet.tenant, account }.closure(), message)
 }
 
-/// Ends a payment that a freeze has stopped, and refunds the card out of the payment's own balance.
+/// Whether the payee has refused a card payment, whose money is now in the account and has yet to go back to the card.
+pub(super) fn is_returning(order: &Order, body: &Body, present: Present<'_>) -> bool {
+    let is_refused = body.course.is_some_and(|course| {
+        course.state() == State::Refunded && !may_have_run(course.made_at(), present)
+    });
+    is_refused
+        && body.terms.kind == Kind::Payment
+        && order.balance == 0
+        && body.refunds.handled == 0
+        && present.has(Feature::ExclusiveCardPayments)
+}
+
+/// Gives that up, because the account cannot pay. The payment ends at its next step.
+pub(super) fn keep_in_account(mut body: Body, now: Time) -> Step {
+    let minor = body.terms.amount.minor();
+    (body.refunds.arrived, body.refunds.handled) = (minor, minor);
+    body.step(now.plus_ms(1))
+}
+
+/// Ends a payment that has not reached its payee, and refunds the card. If a freeze has stopped it, the money is in the payment's own balance.
 pub(super) fn return_to_card(balance: Draw, body: &Body, present: Present<'_>) -> Step {
     let refund = if body.course.is_some_and(|course| may_have_run(course.made_at(), present)) {
         let (receiver, amount) = (body.terms.account, balance.amount);

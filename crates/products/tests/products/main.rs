@@ -5,6 +5,7 @@ mod another_day;
 mod audit_log;
 mod bad_inputs;
 mod buckets;
+mod card_payments;
 mod charges;
 mod closures;
 mod credit;

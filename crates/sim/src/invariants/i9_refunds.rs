@@ -32,14 +32,15 @@ fn fees(view: &View<'_>) -> Vec<String> {
     broken
 }
 
-/// No card receives more than merchants refunded of its payments.
+/// No card receives more than merchants refunded or refused of its payments.
 fn to_cards(view: &View<'_>) -> Vec<String> {
     let Some(effects) = view.effects else { return Vec::new() };
     let back = view.cluster.plan.outside.bank.refunded();
     let exceeded = view.accounts.iter().filter_map(|account| {
         let paid = effects.by_card.iter().filter(|(_, payer)| *payer == account);
-        let refunded: u64 =
-            paid.filter_map(|(charge, _)| Some(effects.charges.get(charge)?.1)).sum();
+        let refunded = paid.filter_map(|(charge, _)| Some(effects.charges.get(charge)?.1));
+        let refused = effects.refused_by_card.iter().filter(|(payer, _)| payer == account);
+        let refunded: u64 = refunded.chain(refused.map(|(_, minor)| *minor)).sum();
         let back: u64 = back.iter().filter(|(to, _)| to == account).map(|(_, minor)| minor).sum();
         (back > refunded).then(|| format!("I9: the card of {account:?} has {back} of {refunded}"))
     });

@@ -28,7 +28,7 @@ pub struct NewPayment {
     pub payer: AccountId,
     /// The payment. For a merchant's static code or a payer's code, a charge is created first.
     pub order: NewOrder,
-    pub(super) payment: Payment,
+    pub payment: Payment,
 }
 
 /// The payee that a request names, directly or by a scanned code.

@@ -108,6 +108,7 @@ impl Draft<'_> {
     ) -> Result<Financed, Rejection> {
         let FinancedPayment { borrower, payee, amount, fee, ref note } = *payment;
         let (ledger, tenant, currency) = (self.ledger, line.tenant, line.currency);
+        ledger.check_sole_payment(borrower, payee)?;
         let (own, origin) = (line.id.payee(), ledger.origin(tenant, None));
         let financing = Some(Financing::new(borrower, tenant, fee));
         let debit = self.book(Side::Debit, AccountKind::CreditClearing, amount, currency)?;

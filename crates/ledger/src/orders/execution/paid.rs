@@ -12,7 +12,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, TransferId};
 use crate::model::posting::JournalKind;
 use crate::orders::order::Order;
-use crate::orders::product::{Purpose, Trigger};
+use crate::orders::product::{FundedPayment, Purpose, Trigger};
 use crate::orders::step::Step;
 use crate::protocol::message::payment::{Financing, Origin, Payment};
 use crate::protocol::rejection::Rejection;
@@ -31,6 +31,18 @@ pub(super) struct Receipt {
 }
 
 impl Ledger {
+    /// The order may be on another shard, and knows nothing of a card until its money arrives. So the payer's shard checks.
+    #[inline]
+    pub(crate) fn check_sole_payment(
+        &self,
+        payer: AccountId,
+        payee: AccountId,
+    ) -> Result<(), Rejection> {
+        let is_second = self.orders.is_funding(FundedPayment { payer, payee })
+            && self.has(Feature::ExclusiveCardPayments);
+        if is_second { Err(Rejection::PaymentInProgress) } else { Ok(()) }
+    }
+
     /// Pays an order from an account of this shard.
     pub(crate) fn pay_order(
         &mut self,
