@@ -342,6 +342,8 @@ features! {
         EnabledMethods,
         /// A wallet can pay an order while its card's bank is asked to pay the same order, and card money that its payee refuses stays in the wallet.
         ExclusiveCardPayments,
+        /// A card takes both a plan and an autopay of a fixed amount, and both are paid whatever its bill is.
+        ExclusiveSchedules,
     }
 
     LEVEL_NEXT {

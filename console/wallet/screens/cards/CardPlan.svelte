@@ -64,7 +64,7 @@
           {/each}
         </div>
       {/if}
-      {#if autopay && autopay.part !== 'nothing'}<p class="warning">{t('This card also has autopay. Both will repay it.', '此卡已开启自动还款，两者都会扣款。')}</p>{/if}
+      {#if autopay?.part === 'fixed'}<p class="warning">{t('This card has autopay of a fixed amount. Turn it off before you plan a repayment.', '此卡已开启固定金额自动还款，请先关闭再预约。')}</p>{/if}
       <Form verb={t('Plan a repayment', '添加预约')} run={add}>
         <label class="card">
           {t('Date', '还款日期')}<input type="date" bind:value={day} required />

@@ -1044,6 +1044,10 @@ generate::rejections! {
         #[error("the payer's card is already paying this order, and its bank has not answered")]
         #[action("Wait until that card payment has ended. If its bank declines, pay again with a new idempotency key.")]
         PaymentInProgress,
+        #[code("SCHEDULE_CONFLICT", 731, PRECONDITION)]
+        #[error("a card cannot have both a repayment plan and an autopay of a fixed amount, because both would be paid")]
+        #[action("Cancel the plan or stop the autopay, or use an autopay of the bill or its minimum. Then use a new idempotency key.")]
+        ScheduleConflict,
     }
 }
 

@@ -19,7 +19,7 @@ pub enum Part {
     Full,
     /// The bill's minimum payment.
     Minimum,
-    /// A fixed amount, regardless of the bill.
+    /// A fixed amount, regardless of the bill unless a plan pays that too.
     Fixed(Amount),
     /// No repayment. The customer is only notified of the amount and the due date.
     Nothing,

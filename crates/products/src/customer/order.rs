@@ -355,6 +355,12 @@ fn reschedule(
     if schedule.is_some_and(|schedule| !is_sound(schedule)) {
         return Err(Rejection::InvalidCommand);
     }
+    if schedule.is_some_and(|schedule| matches!(schedule.part, Part::Fixed(_)))
+        && body.has_scheduled_entries(card)
+        && present.has(Feature::ExclusiveSchedules)
+    {
+        return Err(Rejection::ScheduleConflict);
+    }
     let before = body.remove_autopay(card);
     body.autopays.extend(schedule.map(|schedule| match before {
         Some(before) => before.rescheduled(schedule, now),
@@ -393,14 +399,13 @@ fn run_autopay(mut body: Body, before: Autopay, order: &Order, present: Present<
     let attempt = body.attempt(&before);
     let is_repeat =
         attempt.may_have_run(present) || before.may_repeat(attempt.began, body.payout_lost_at);
-    let (waiting, planned) =
-        (body.wait_for_plan(before, present), body.planned_part(&before, present));
+    let (waiting, left) = (body.wait_for_plan(before, present), body.left_for(&before, present));
     let autopay = body.autopay(card).expect("the due autopay still exists");
     if let Some(waiting) = waiting {
         *autopay = waiting;
         return later(body.step().report(missed(account, before, waiting)), now);
     }
-    let step = match before.amount().map(|minor| minor.saturating_sub(planned)) {
+    let step = match left {
         None => {
             let tried = before.tried(now);
             // No inquiry is sent after the month's last attempt.

@@ -4,6 +4,9 @@
 //! and pays what the bank then reports, so an entry that fails or is cancelled leaves nothing unpaid.
 //! It cannot wait for an entry on the due date, and deducts that instead.
 //!
+//! An autopay of a fixed amount cannot be set beside a plan, nor a plan beside it. A card that has both from an earlier
+//! level keeps them. Its autopay yields in the same way, and pays no more than the plan leaves of the bill.
+//!
 //! Invariant: an entry creates at most one repayment. It leaves [`EntryState::Scheduled`] in the step
 //! that creates it, and never returns. A new plan has only future times, so it cannot repeat an entry.
 
@@ -27,6 +30,9 @@ pub const PLAN_ENTRIES_MAX: usize = 12;
 
 /// How far ahead an entry may be: 400 days, so that such a year can start next month.
 pub const PLAN_MS_MAX: u64 = 400 * 24 * 60 * 60 * 1_000;
+
+/// An entry this close to a monthly autopay may be for the same bill: the longest month.
+const SAME_BILL_MS: u64 = 31 * 24 * 60 * 60 * 1_000;
 
 /// A card's repayment plan. It stays readable after its last entry.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -78,6 +84,11 @@ impl PlanEntry {
     pub const fn next(&self) -> Option<Time> {
         if let EntryState::Scheduled { next, .. } = self.state { Some(next) } else { None }
     }
+
+    fn may_pay_bill_at(&self, now: Time) -> bool {
+        !matches!(self.state, EntryState::Missed | EntryState::Declined)
+            && self.at.0.abs_diff(now.0) <= SAME_BILL_MS
+    }
 }
 
 impl Body {
@@ -111,6 +122,10 @@ impl Body {
         if entries.iter().any(|(_, amount)| amount.minor() > most) {
             return Err(Rejection::LimitExceeded { left: most, limit: Limit::Single });
         }
+        let is_fixed = self.autopays.iter().any(|it| it.card == card && it.is_fixed());
+        if is_fixed && present.has(Feature::ExclusiveSchedules) {
+            return Err(Rejection::ScheduleConflict);
+        }
         let action = Action::Card(CardAction::SetPlan(new.clone())).encode();
         self.confirm_schedule(RequestDigest::new(order.id, &action), present)?;
 
@@ -133,12 +148,40 @@ impl Body {
         self.plans().iter().flat_map(|plan| &plan.entries).filter_map(PlanEntry::next).min()
     }
 
+    fn entries_of(&self, card: CardId) -> &[PlanEntry] {
+        self.plans().iter().find(|plan| plan.card == card).map_or(&[], |plan| &plan.entries)
+    }
+
+    /// Whether a card's plan has repayments still to start.
+    pub(in crate::customer) fn has_scheduled_entries(&self, card: CardId) -> bool {
+        self.entries_of(card).iter().any(|entry| entry.next().is_some())
+    }
+
     /// The entries that pay the same bill as an autopay.
     fn entries_beside(&self, autopay: &Autopay, present: Present<'_>) -> &[PlanEntry] {
-        let yields = matches!(autopay.schedule.part, Part::Full | Part::Minimum)
-            && present.has(Feature::PlansBeforeAutopay);
-        let plan = self.plans().iter().find(|plan| yields && plan.card == autopay.card);
-        plan.map_or(&[], |plan| &plan.entries)
+        let entries = self.entries_of(autopay.card);
+        let yields = match autopay.schedule.part {
+            Part::Full | Part::Minimum => present.has(Feature::PlansBeforeAutopay),
+            Part::Fixed(_) => {
+                present.has(Feature::ExclusiveSchedules)
+                    && entries.iter().any(|entry| entry.may_pay_bill_at(present.now))
+            }
+            Part::Nothing => false,
+        };
+        if yields { entries } else { &[] }
+    }
+
+    /// What an autopay repays beside the plan, in minor units. `None` while that depends on an unknown bill.
+    pub(in crate::customer) fn left_for(
+        &self,
+        autopay: &Autopay,
+        present: Present<'_>,
+    ) -> Option<u64> {
+        let (amount, planned) = (autopay.amount()?, self.planned_part(autopay, present));
+        if autopay.is_fixed() && !self.entries_beside(autopay, present).is_empty() {
+            return Some(autopay.bill?.full.saturating_sub(planned).min(amount));
+        }
+        Some(amount.saturating_sub(planned))
     }
 
     /// What becomes of a due autopay that must wait for the plan.
@@ -161,7 +204,7 @@ impl Body {
     }
 
     /// What the plan has yet to pay of an autopay's bill, in minor units.
-    pub(in crate::customer) fn planned_part(&self, autopay: &Autopay, present: Present<'_>) -> u64 {
+    fn planned_part(&self, autopay: &Autopay, present: Present<'_>) -> u64 {
         let Some(end) = autopay.bill.map(|bill| bill.due.plus_days(1).start()) else { return 0 };
         let entries = self.entries_beside(autopay, present).iter();
         let in_time = entries.filter(|entry| entry.next().is_some_and(|next| next < end));

@@ -1,7 +1,7 @@
 //! Holder verification, repayment plans, shared reminders and the index of risk decisions.
 
 use ledger::directory::LEVEL_2;
-use ledger::feature::{LEVEL_4, LEVEL_5};
+use ledger::feature::{LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_MAX};
 use ledger::{ChildScan, Direction, Feature, Request, RiskRecord, TenantId};
 use products::customer::wallet::WalletAction;
 use products::customer::{
@@ -286,6 +286,45 @@ fn a_plan_and_autopay_together_pay_a_bill_once() {
         let paid =
             [LEVEL_4, LEVEL_5].map(|it| planned_beside_autopay(it, entries).pass_beside_bank(4));
         assert_eq!(paid, [1_000 + planned, 1_000], "{entries:?}");
+    }
+}
+
+#[test]
+fn a_card_takes_a_plan_or_a_fixed_autopay_but_not_both() {
+    let mut run = Run::at_level(LEVEL_MAX);
+    let autopay = |run: &mut Run, card, part| {
+        run.act(&Action::Autopay(CardId(card), Some(soon(run.world.at, part)))).map(drop)
+    };
+    let fixed = Part::Fixed(minor(1_000));
+    autopay(&mut run, 1, fixed).unwrap();
+    assert_eq!(run.plan(None, &[(DAY_MS, 600)]), Err(Rejection::ScheduleConflict));
+    autopay(&mut run, 1, Part::Full).unwrap();
+    run.plan(None, &[(DAY_MS, 600)]).unwrap();
+    assert_eq!(autopay(&mut run, 1, fixed), Err(Rejection::ScheduleConflict));
+    autopay(&mut run, 100, fixed).unwrap();
+    run.pass(DAY_MS);
+    run.pass_beside_bank(1);
+    autopay(&mut run, 1, fixed).expect("the plan has ended");
+}
+
+#[test]
+fn a_card_that_has_both_at_the_raise_pays_no_more_than_its_bill() {
+    // The bill is 1,000.
+    for (entries, fixed, paid) in [
+        (&[(DAY_MS, 600), (2 * DAY_MS, 400)][..], 1_000, [2_000, 1_000]),
+        (&[(DAY_MS, 600)], 1_000, [1_600, 1_000]),
+        (&[(DAY_MS, 600)], 300, [900, 900]),
+        (&[(40 * DAY_MS, 600)], 1_200, [1_200, 1_200]),
+    ] {
+        let found = [LEVEL_5, LEVEL_6].map(|level| {
+            let mut run = Run::at_level(LEVEL_5);
+            run.plan(None, entries).unwrap();
+            let schedule = soon(run.world.at, Part::Fixed(minor(fixed)));
+            run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+            run.world.ledger.start_at_level(level).unwrap();
+            run.pass_beside_bank(4)
+        });
+        assert_eq!(found, paid, "{entries:?} beside {fixed}");
     }
 }
 
