@@ -344,6 +344,8 @@ features! {
         ExclusiveCardPayments,
         /// A card takes both a plan and an autopay of a fixed amount, and both are paid whatever its bill is.
         ExclusiveSchedules,
+        /// A service authorization that names no daily total or no expiry has none.
+        BoundedGrants,
     }
 
     LEVEL_NEXT {

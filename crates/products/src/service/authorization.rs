@@ -19,14 +19,18 @@ use crate::customer::person;
 use crate::event::service_order::{Change, ServiceOrderEvent};
 use crate::lists;
 use crate::message::service_order::{Grant, Reply, ToAuthorization, ToCustomer, decode, encode};
+use crate::tables::Authorizations as AuthorizationLimits;
 
 pub use crate::message::service_order::{Bounds, Parties};
 
 /// Maximum open orders per customer and service. They take 1 KiB of the record.
 pub const OPEN_ORDERS_MAX: usize = 64;
 
-/// The maximum lifetime of a grant that expires: ten years. A grant may also have no expiry.
+/// The maximum lifetime of a grant: ten years. One from before [`Feature::BoundedGrants`] may have no expiry.
 pub const GRANT_MS_MAX: u64 = 3_660 * 24 * 60 * 60 * 1_000;
+
+/// The lifetime of a grant that names none: a year, so that a forgotten one ends.
+const GRANT_MS_DEFAULT: u64 = 365 * 24 * 60 * 60 * 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
@@ -201,7 +205,7 @@ fn receive(
     let known = Body::read(order);
     match message {
         ToAuthorization::Grant(Grant { parties, code, request, bounds }) => {
-            let bounds = bounds.unwrap_or_default();
+            let bounds = with_defaults(bounds.unwrap_or_default(), present)?;
             if bounds.ttl_ms.is_some_and(|ms| !(1..=GRANT_MS_MAX).contains(&ms)) {
                 return Err(Rejection::InvalidCommand);
             }
@@ -241,6 +245,19 @@ fn receive(
             Ok(body.step())
         }
     }
+}
+
+/// Fills in what the customer has left out. The gateway cannot, because a retry must have the same bytes at every level.
+fn with_defaults(bounds: Bounds, present: Present<'_>) -> Result<Bounds, Rejection> {
+    if !present.has(Feature::BoundedGrants) {
+        return Ok(bounds);
+    }
+    let day_max = bounds.day_max.or_else(|| {
+        let table = AuthorizationLimits::at(present.directory, present.now);
+        Amount::from_minor(table.standing_payment_max_minor).ok()
+    });
+    let day_max = day_max.ok_or(Rejection::LimitExceeded { left: 0, limit: Limit::Day })?;
+    Ok(Bounds { day_max: Some(day_max), ttl_ms: bounds.ttl_ms.or(Some(GRANT_MS_DEFAULT)) })
 }
 
 fn join(

@@ -15,7 +15,8 @@ pub struct Authorizations {
     pub one_time_code_day_max_minor: u64,
     /// In a day, by face and fingerprint together.
     pub biometric_day_max_minor: u64,
-    /// The largest single payment that a new standing authorization may cover.
+    /// The largest single payment that a new standing authorization may cover. Also the daily total of a
+    /// service authorization that names none.
     pub standing_payment_max_minor: u64,
 }
 

@@ -192,10 +192,10 @@ pub(super) struct Authorize {
     /// The merchant's number for the authorization
     #[arg(long)]
     pub(super) code: Option<String>,
-    /// The most that one day's orders may cost [default: no limit]
+    /// The most that one day's orders may cost [default: 1000.00, or as the table `authorizations` says]
     #[arg(long, value_name = "AMOUNT")]
     pub(super) daily: Option<String>,
-    /// Time until it expires, such as 90d [default: never]
+    /// Time until it expires, such as 90d [default: 365d]
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub(super) lasts: Option<Duration>,
     #[command(flatten)]
