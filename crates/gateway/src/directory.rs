@@ -10,6 +10,7 @@
 mod aliases;
 mod api;
 mod revocations;
+mod tables;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

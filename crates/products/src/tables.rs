@@ -31,6 +31,7 @@
 
 mod applied;
 mod authorizations;
+mod changes;
 mod credit;
 mod parsed;
 pub(crate) mod policy;
@@ -52,6 +53,7 @@ use tariff::{DAY_MAX, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWA
 
 pub use applied::{applied, is_built_in};
 pub use authorizations::{AUTHORIZATIONS, Authorizations};
+pub use changes::{Change, changes, complete, resets};
 pub use credit::{
     CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, has_application_policy,
 };

@@ -17,6 +17,7 @@ use wire::proto::v1;
 use wire::proto::v1::directory_server::Directory;
 use wire::status;
 
+use super::tables::Versions;
 use crate::api::Api;
 use crate::auth::Grant;
 use crate::deadline;
@@ -143,6 +144,25 @@ impl DirectoryApi {
             return Err(refused(Refusal::field(field, cause)));
         }
         Ok(())
+    }
+
+    /// Checks a table's new content, or its withdrawal, against its other versions. An invalid time is reported later, with the other fields.
+    async fn check_versions(
+        &self,
+        name: &str,
+        effective: Option<ledger::Time>,
+        deadline: runtime::Instant,
+        content: Option<&str>,
+    ) -> Result<(), Status> {
+        let Some(effective) = effective.filter(|_| products::tables::is_built_in(name)) else {
+            return Ok(());
+        };
+        self.api.follower.look(deadline).await?;
+        let now = self.api.now(deadline).await?;
+        let (directory, tariff) = (&*self.api.follower.known(), self.api.tariff);
+        let versions = Versions { directory, tariff, now, name, effective };
+        let publish = |content| versions.check_publication(content);
+        content.map_or_else(|| versions.check_withdrawal(), publish).map_err(refused)
     }
 
     /// Submits a change, and refreshes this gateway's copy before it returns.
@@ -308,22 +328,21 @@ impl Directory for DirectoryApi {
         call: Request<v1::PublishTableRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let grant = self.operator(&call)?;
-        let content = call.get_ref().table.as_ref().map_or("", |table| &table.content);
-        if let Err(why) = serde_json::from_str::<serde::de::IgnoredAny>(content) {
+        let v1::Table { name, effective_time, content, .. } =
+            call.get_ref().table.clone().unwrap_or_default();
+        if let Err(why) = serde_json::from_str::<serde::de::IgnoredAny>(&content) {
             return Err(refused(Refusal::field(
                 "table.content",
                 format!("is not a JSON document: {why}"),
             )));
         }
+        let effective = effective_time.as_ref().and_then(wire::convert::read_time);
+        let deadline = deadline::of_call(call.metadata());
+        self.check_versions(&name, effective, deadline, Some(&content)).await?;
         // An initial table is in force at once, so every shard must have it before the call
         // returns.
-        if let Some(table) = &call.get_ref().table
-            && table.effective_time.as_ref().and_then(wire::convert::read_time)
-                == Some(ledger::Time(0))
-        {
-            return self
-                .change_on_shards(&call, &Name::Table(table.name.clone(), ledger::Time(0)))
-                .await;
+        if effective == Some(ledger::Time(0)) {
+            return self.change_on_shards(&call, &Name::Table(name, ledger::Time(0))).await;
         }
         self.change(&grant, &call).await
     }
@@ -332,7 +351,11 @@ impl Directory for DirectoryApi {
         &self,
         call: Request<v1::WithdrawTableRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.change(&self.operator(&call)?, &call).await
+        let (grant, asked) = (self.operator(&call)?, call.get_ref());
+        let effective = asked.effective_time.as_ref().and_then(wire::convert::read_time);
+        let deadline = deadline::of_call(call.metadata());
+        self.check_versions(&asked.name, effective, deadline, None).await?;
+        self.change(&grant, &call).await
     }
 
     async fn get_table(

@@ -262,6 +262,9 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     let content = r#"{"order_max_minor": 7}"#;
     let cards = v1::Table { name: "cards".into(), ..table(1, content) };
     directory.publish_table(publish("p6", cards)).await.unwrap();
+    let resetting = v1::Table { name: "cards".into(), ..table(2, "{}") };
+    let resetting = directory.publish_table(publish("p7", resetting)).await.unwrap_err();
+    assert!(resetting.message().contains("`order_max_minor` from 7 to 5000000"), "{resetting}");
     let mut http = Http::connect(&cluster.http).await;
     for (when, is_built_in, order_max, free) in [
         ("2018-03-01T00:00:00Z".to_owned(), true, 5_000_000, 500_000),

@@ -135,6 +135,16 @@ impl Directory {
         })
     }
 
+    /// The versions of a table that take effect after a time, earliest first: each effective time and content.
+    pub fn tables_after(&self, name: &str, at: Time) -> impl Iterator<Item = (Time, &str)> {
+        let [first, last] = [at, Time(u64::MAX)].map(|at| Name::Table(name.to_owned(), at));
+        let later = self.records.range((Bound::Excluded(first), Bound::Included(last)));
+        later.filter_map(|(name, (_, record))| match (name, record) {
+            (Name::Table(_, since), Record::Table(content)) => Some((*since, content.as_str())),
+            _ => None,
+        })
+    }
+
     /// The table names that start with a prefix, with the prefix removed. A name appears once per
     /// published version.
     pub fn tables_under<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {

@@ -83,17 +83,6 @@ pub(super) fn check_numbers(table: &Value, built_in: &Value) -> Result<(), Strin
     Ok(())
 }
 
-/// Fills in the zeros that apply where a fee in the `cards` table omits a value.
-pub(super) fn complete_fees(cards: &mut Value) {
-    for fee in
-        cards.as_object_mut().into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut)
-    {
-        for name in ["fee_min_minor", "month_free_minor"] {
-            fee.entry(name).or_insert(0.into());
-        }
-    }
-}
-
 /// Sets one value, and creates the objects on its path. `None` if the path leads through a number or past the end of a list.
 pub(super) fn set(mut table: &mut Value, path: &str, value: &Value) -> Option<()> {
     for name in path.split('.') {

@@ -26,7 +26,7 @@ pub(super) struct Args {
     /// When it takes effect, with a time zone; at least an hour from now
     #[arg(long, value_name = "TIME")]
     effective: Timestamp,
-    /// JSON file with the whole table, up to 3,072 bytes. Values that it leaves out return to their built-in defaults
+    /// JSON file, up to 3,072 bytes. Values that it leaves out are kept, but a table of your own is replaced whole
     #[arg(long, value_name = "FILE", required_unless_present = "set", conflicts_with = "set")]
     file: Option<PathBuf>,
     /// Change one value and keep the rest, such as withdrawal.fee_ppm=2000. Can be repeated
@@ -53,15 +53,18 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
     let from_file = args.file.as_deref().map(read).transpose()?;
     let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
     let client = context.connect().await.map_err(|failure| failure.with_key(&key))?;
-    let mut before = args.applied_before(&client).await?;
-    let (content, written) = match from_file {
+    let before = args.applied_before(&client).await?;
+    let (mut content, mut written) = match from_file {
         Some(file) => file,
-        None => args.edited(before.clone())?,
+        None => args.edited(before.clone(), &args.set)?,
     };
+    let before = tables::complete(&args.name, before);
     let mut after = args.applied_after(&content, &written)?;
-    if args.name == CARDS {
-        changes::complete_fees(&mut before);
-        changes::complete_fees(&mut after);
+    let resets = tables::resets(&before, &after, &written);
+    if !resets.is_empty() {
+        let kept: Vec<_> = resets.into_iter().map(|reset| (reset.path, reset.from)).collect();
+        (content, written) = args.edited(written, &kept)?;
+        after = args.applied_after(&content, &written)?;
     }
     let changes = changes::between(&before, &after, &written);
     if changes.iter().any(|change| change.is_omitted) {
@@ -135,8 +138,12 @@ impl Args {
         }
     }
 
-    fn edited(&self, mut table: Value) -> Result<(String, Value), Failure> {
-        for (name, value) in &self.set {
+    fn edited(
+        &self,
+        mut table: Value,
+        values: &[(String, Value)],
+    ) -> Result<(String, Value), Failure> {
+        for (name, value) in values {
             changes::set(&mut table, name, value)
                 .ok_or_else(|| self.invalid(&format!("the table has no value `{name}`")))?;
         }
@@ -163,13 +170,14 @@ impl Args {
             )?)
             .ok()
         };
-        if let Some(built_in) = applied(None) {
-            changes::check_names(written, &built_in)
-                .and_then(|()| changes::check_numbers(written, &built_in))
-                .and_then(|()| tables::check(&self.name, content))
-                .map_err(|why| self.invalid(&why))?;
+        if let Some(built_in) = applied(None)
+            && let Err(why) = tables::check(&self.name, content)
+        {
+            let clearer = changes::check_names(written, &built_in)
+                .and_then(|()| changes::check_numbers(written, &built_in));
+            return Err(self.invalid(&clearer.err().unwrap_or(why)));
         }
-        Ok(applied(Some(content)).unwrap_or_else(|| written.clone()))
+        Ok(tables::complete(&self.name, applied(Some(content)).unwrap_or_else(|| written.clone())))
     }
 
     fn invalid(&self, cause: &str) -> Failure {
