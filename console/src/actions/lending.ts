@@ -135,14 +135,14 @@ const writeOff = (seen: Case) =>
     request: () => ['write-off', {}],
   });
 
-/** The ledger would apply two lenders' corrections one after the other, and the second could pay out what the first has cancelled. */
+/** The ledger would apply two lenders' corrections one after the other, if their amounts differ. */
 const correction = ({ newestActivity = 'none' }: Case) => `correct-after-${idOf(newestActivity)}`;
 
 const waive = (seen: Case, { owed }: CreditLine) =>
   decision(seen, {
     title: t('Waive charges', '减免息费'),
     lock: correction(seen),
-    hint: t('Cancels all unpaid penalties, fees and interest, or an amount. Any excess returns paid charges.', '减免全部或指定金额的未还息费，超出部分退还已付息费。'),
+    hint: t('Cancels all unpaid penalties, fees and interest, or an amount of them.', '减免全部或指定金额的未还息费。'),
     isIrreversible: true,
     fields: { amount: { label: t('Amount', '金额'), kind: 'amount', isOptional: true } },
     command: ({ amount }) => ['credit waive', amount ? [amount] : []],
@@ -153,7 +153,7 @@ const forgive = (seen: Case, { owed, written_off }: CreditLine) =>
   decision(seen, {
     title: t('Forgive debt', '免除欠款'),
     lock: correction(seen),
-    hint: t('Cancels an amount of the oldest debt. Any excess returns repayments to the wallet.', '从最早的欠款起免除指定金额，超出部分将已还款项退回钱包。'),
+    hint: t('Cancels an amount of the oldest debt.', '从最早的欠款起免除指定金额。'),
     isIrreversible: true,
     fields: { amount: { label: t('Amount', '金额'), kind: 'amount', value: written_off.amount ? decimal(written_off) : '' } },
     command: ({ amount }) => ['credit forgive', [amount]],

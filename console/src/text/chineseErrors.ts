@@ -67,6 +67,7 @@ export const ERRORS: Record<string, string> = {
   COLLECTION_IN_PROGRESS: '该订单正在收款，请等待结果。',
   TOO_MANY_SERVICE_ORDERS: '用户在该服务下已有 64 笔未完成订单。',
   PAYMENT_IN_PROGRESS: '付款方的银行卡正在支付该订单，请等待银行结果。',
+  CORRECTION_REPEATED: '该额度 24 小时内已有相同金额的减免，请先查看处理记录。',
   PAYMENT_DECLINED: '付款被拒绝。',
   CREDIT_PRODUCT_NOT_FOUND: '信用产品不存在，或尚未生效。',
   CREDIT_SUSPENDED: '账单逾期，信用额度已暂停。',

@@ -346,6 +346,8 @@ features! {
         ExclusiveSchedules,
         /// A service authorization that names no daily total or no expiry has none.
         BoundedGrants,
+        /// A waiver or a credit above the debt is paid out, and one that repeats another applies again.
+        GuardedCorrections,
     }
 
     LEVEL_NEXT {

@@ -6,8 +6,9 @@ use ledger::{AMOUNT_MAX, BALANCE_MAX, Currency};
 use super::money;
 
 /// The rejections in whose messages every number is an amount in the request's currency.
-const WITH_AMOUNTS: [&str; 24] = [
+const WITH_AMOUNTS: [&str; 25] = [
     "BALANCE_LIMIT",
+    "CORRECTION_REPEATED",
     "CREDIT_LIMIT_EXCEEDED",
     "CREDIT_OUT_OF_RANGE",
     "ENVELOPE_INDIVISIBLE",

@@ -48,8 +48,8 @@ impl Api {
 }
 
 impl Api {
-    /// Links the borrowers of a batch's new lines, and the payees that may be a borrower's own.
-    async fn link_batch(
+    /// Links the borrowers of a batch's new lines, and the payees that may be a borrower's own. Checks its level too.
+    async fn prepare_batch(
         &self,
         grant: &Grant,
         operations: &[v1::CreditOperation],
@@ -59,6 +59,8 @@ impl Api {
         for request in operations.iter().filter_map(|it| it.request.as_ref()) {
             if let Operation::Open(open) = request {
                 borrowers.push(&open.account);
+            } else if let Operation::Correct(correction) = request {
+                self.require_correction(correction, deadline).await?;
             } else if let Operation::Pay(pay) = request
                 && let Ok(new) = credit::new_purchase(pay, grant.context(), self.tariff)
             {
@@ -203,7 +205,7 @@ impl Credit for Api {
         let unknown = UnknownItems::take(&mut call, |batch| &mut batch.operations);
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
-        self.link_batch(&grant, &operations, caller.deadline).await?;
+        self.prepare_batch(&grant, &operations, caller.deadline).await?;
         let mut requests: Vec<_> = read_all(&grant, operations).collect();
         self.writer.guard_batch(&mut requests, &caller).await;
         let mut outcomes = self.writer.write_batch(requests, None, caller).await?;

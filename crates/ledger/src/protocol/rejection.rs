@@ -1048,6 +1048,15 @@ generate::rejections! {
         #[error("a card cannot have both a repayment plan and an autopay of a fixed amount, because both would be paid")]
         #[action("Cancel the plan or stop the autopay, or use an autopay of the bill or its minimum. Then use a new idempotency key.")]
         ScheduleConflict,
+        #[code("CORRECTION_REPEATED", 732, PRECONDITION)]
+        #[error("amount: the line has had the same correction of {requested} minor units in the last day")]
+        #[action("Read the line's cases. If a second one is meant, send another amount or wait until `until`, with a new idempotency key.")]
+        CorrectionRepeated {
+            /// The amount that was sent, in minor units.
+            requested: u64,
+            /// When the earlier correction is 24 hours old.
+            until: Time,
+        },
     }
 }
 

@@ -86,6 +86,20 @@ impl CreditRequest {
         Self::correct(line.borrow(), CreditCorrection::Credit, Some(amount), reason)
     }
 
+    /// As [`Self::waive`], but what exceeds the unpaid charges returns paid ones to the wallet. Lender only.
+    pub fn waive_including_paid(line: impl Borrow<LineId>, amount: Money, reason: &str) -> Self {
+        Self::correct(line.borrow(), CreditCorrection::WaiverIncludingPaid, Some(amount), reason)
+    }
+
+    /// As [`Self::give_credit`], but what exceeds the debt returns repayments to the wallet. Lender only.
+    pub fn give_credit_including_paid(
+        line: impl Borrow<LineId>,
+        amount: Money,
+        reason: &str,
+    ) -> Self {
+        Self::correct(line.borrow(), CreditCorrection::CreditIncludingPaid, Some(amount), reason)
+    }
+
     /// Closes the line, and forgives all but the agreed amount. Lender only.
     pub fn settle_for_less(line: impl Borrow<LineId>, agreed: Money, reason: &str) -> Self {
         Self::correct(line.borrow(), CreditCorrection::Settlement, Some(agreed), reason)

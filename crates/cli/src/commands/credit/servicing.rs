@@ -68,6 +68,9 @@ pub(super) enum Command {
         /// Amount, such as 6.00 [default: all of them]
         #[arg(index = 2)]
         amount: Option<String>,
+        /// Let what exceeds the unpaid charges return paid ones to the wallet
+        #[arg(long, requires = "amount")]
+        include_paid: bool,
         #[command(flatten)]
         on: Change,
     },
@@ -77,6 +80,9 @@ pub(super) enum Command {
         /// Amount, such as 20.00
         #[arg(index = 2)]
         amount: String,
+        /// Let what exceeds the debt return repayments to the wallet
+        #[arg(long)]
+        include_paid: bool,
         #[command(flatten)]
         on: Change,
     },
@@ -170,6 +176,12 @@ impl Command {
             Self::Uphold(it) => CreditRequest::decide_dispute(line, &it.purchase, true, reason?),
             Self::Reject(it) => CreditRequest::decide_dispute(line, &it.purchase, false, reason?),
             Self::RefuseRestructuring(_) => CreditRequest::refuse_restructuring(line, reason?),
+            Self::Waive { amount: Some(amount), include_paid: true, .. } => {
+                CreditRequest::waive_including_paid(line, money(amount)?, reason?)
+            }
+            Self::Forgive { amount, include_paid: true, .. } => {
+                CreditRequest::give_credit_including_paid(line, money(amount)?, reason?)
+            }
             Self::Waive { amount, .. } => CreditRequest::waive(line, optional(amount)?, reason?),
             Self::Forgive { amount, .. } => {
                 CreditRequest::give_credit(line, money(amount)?, reason?)

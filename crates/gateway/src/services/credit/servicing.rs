@@ -1,7 +1,8 @@
 //! The `CreditServicing` service.
 
+use ledger::Feature;
 use products::credit::order::History;
-use tonic::{Request, Response};
+use tonic::{Request, Response, Status};
 use wire::convert::credit::{LineId, LineView, PurchaseRefund};
 use wire::lists::Page;
 use wire::proto::v1;
@@ -10,6 +11,21 @@ use wire::proto::v1::credit_servicing_server::CreditServicing;
 use super::reads::Reader;
 use super::{Reply, with_activity};
 use crate::api::{Api, refused, respond};
+
+impl Api {
+    /// Checks that the cluster's level has this kind of correction.
+    pub(super) async fn require_correction(
+        &self,
+        asked: &v1::CorrectCreditRequest,
+        deadline: runtime::Instant,
+    ) -> Result<(), Status> {
+        use v1::CreditCorrection::{CreditIncludingPaid, WaiverIncludingPaid};
+        if matches!(asked.kind(), WaiverIncludingPaid | CreditIncludingPaid) {
+            self.reads.require(Feature::GuardedCorrections, deadline).await?;
+        }
+        Ok(())
+    }
+}
 
 #[tonic::async_trait]
 impl CreditServicing for Api {
@@ -53,6 +69,7 @@ impl CreditServicing for Api {
     async fn correct_credit(&self, call: Request<v1::CorrectCreditRequest>) -> Reply<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_lender(&call)?, call.get_ref());
         let line = LineId::read(&asked.name, grant.context()).map_err(refused)?;
+        self.require_correction(asked, caller.deadline).await?;
         Ok(with_activity(self.writer.write(grant.read(asked), caller).await?, &line))
     }
 

@@ -9,6 +9,7 @@ use super::autopay::AutopayState;
 use super::draft::Draft;
 use super::pending::Pending;
 use super::person::Personal;
+use super::repeats::RecentCorrections;
 use super::{Activity, Earned, Terms};
 use crate::loan::line::Line;
 use crate::model::calendar::BusinessDate;
@@ -53,6 +54,7 @@ pub struct Body {
     pub(super) reviewed_at: Time,
     /// Whether it has been in debt ever since that review.
     pub(super) has_restored_debt: bool,
+    pub(super) corrections: RecentCorrections,
 }
 
 /// Whether a bill was paid on time.
@@ -87,6 +89,7 @@ impl Body {
             accepted_cost: None,
             reviewed_at: Time(0),
             has_restored_debt: false,
+            corrections: RecentCorrections::default(),
         }
     }
 

@@ -28,6 +28,7 @@ mod person;
 mod product;
 mod raise;
 mod rejection;
+mod repeats;
 mod requests;
 mod restore;
 mod servicing;

@@ -16,7 +16,7 @@ use super::{Action, Body, History, Terms, line_ids};
 use crate::credit::refund::is_refund_order;
 use crate::customer::person;
 use crate::event::credit::ActivityId;
-use crate::loan::line::{Autopay, Status};
+use crate::loan::line::{Autopay, Decision, Status};
 use crate::message::credit::Message;
 use crate::message::score::CreditMessage;
 use crate::model::calendar::BusinessDate;
@@ -113,6 +113,10 @@ impl Product for CreditLines {
             Some(Action::Service(super::Servicing::RequestRestructuringWithin { .. })) => {
                 Feature::AcceptedCosts
             }
+            Some(Action::Service(super::Servicing::Decide(
+                Decision::WaiveIncludingPaid(_) | Decision::CreditIncludingPaid(_),
+                _,
+            ))) => Feature::GuardedCorrections,
             Some(Action::Service(_)) => Feature::CreditServicing,
             Some(Action::Import(_)) => Feature::Lending,
             _ => Feature::CreditLines,

@@ -66,6 +66,12 @@ impl Servicing {
             Decision::Waive(None) => "waived all charges".to_owned(),
             Decision::Waive(Some(minor)) => format!("waived {minor} minor units of charges"),
             Decision::Credit(minor) => format!("gave a credit of {minor} minor units"),
+            Decision::WaiveIncludingPaid(minor) => {
+                format!("waived {minor} minor units of charges, including paid ones")
+            }
+            Decision::CreditIncludingPaid(minor) => {
+                format!("gave a credit of {minor} minor units, including repaid debt")
+            }
             Decision::SettleForLess(minor) => format!("settled the debt for {minor} minor units"),
             Decision::Fraud => "wrote off the debt as fraud".to_owned(),
             Decision::SetRate(ppm) => format!("set the daily interest to {ppm} ppm"),
@@ -150,10 +156,20 @@ impl Draft<'_> {
         reason: &str,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
+        let is_guarded = present.has(Feature::GuardedCorrections);
+        if is_guarded {
+            self.body.line.check_within_debt(decision)?;
+        }
         let outcome = self.body.line.decide(decision, &present.protect(reason))?;
-        let amount = outcome.records.iter().rev().find_map(|record| {
-            if let Record::Case(case) = record { Some(case.amount) } else { None }
-        });
+        let case = outcome
+            .records
+            .iter()
+            .rev()
+            .find_map(|record| if let Record::Case(case) = record { Some(case) } else { None });
+        if let Some(case) = case.filter(|_| is_guarded) {
+            self.body.corrections.add(case, decision != Decision::Waive(None), present.now)?;
+        }
+        let amount = case.map(|case| case.amount);
         if let Some(amount @ 1..) = amount.filter(|_| !matches!(decision, Decision::Reject(_))) {
             let activity = self.activity(ActivityKind::Correction, amount, present);
             self.record(Activity { date: outcome.line.today(), ..activity }, ActivityState::Done);

@@ -8,6 +8,7 @@ use ledger::Time;
 
 use super::autopay::AutopayState;
 use super::person::Personal;
+use super::repeats::RecentCorrections;
 use super::{Body, Earned};
 use crate::stored::{Version2, decode_numbered, encode_numbered, has_more};
 
@@ -28,6 +29,7 @@ impl Encode for Body {
             encode_numbered(6, &self.line.later, encoder)?;
             encode_numbered(7, &self.reviewed_at, encoder)?;
             encode_numbered(8, &self.has_restored_debt, encoder)?;
+            encode_numbered(9, &self.corrections, encoder)?;
         }
         Ok(())
     }
@@ -57,6 +59,7 @@ impl<C> Decode<C> for Body {
             accepted_cost: None,
             reviewed_at: Time(0),
             has_restored_debt: false,
+            corrections: RecentCorrections::default(),
         };
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
@@ -68,6 +71,7 @@ impl<C> Decode<C> for Body {
             body.line.later = decode_numbered(6, decoder)?;
             body.reviewed_at = decode_numbered(7, decoder)?;
             body.has_restored_debt = decode_numbered(8, decoder)?;
+            body.corrections = decode_numbered(9, decoder)?;
         }
         Ok(body)
     }

@@ -1,7 +1,7 @@
 //! Debt that the lender gives up.
 //!
 //! A waiver reverses income, and every other correction is an expense. Beyond the debt, a correction
-//! returns what the borrower has paid. `forgiveness.rs` ensures that a later refund does not pay out
+//! that says so returns what the borrower has paid. `forgiveness.rs` ensures that a later refund does not pay out
 //! forgiven debt again.
 
 use ledger::{Feature, Rejection};
@@ -9,12 +9,34 @@ use ledger::{Feature, Rejection};
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::within;
 use super::timeline::{Charges, Timeline};
-use super::{Account, CaseKind, Event, Line, Mark, Outcome, Receivables, Record, share, sum};
+use super::{
+    Account, CaseKind, Decision, Event, Line, Mark, Outcome, Receivables, Record, share, sum,
+};
 
 impl Line {
     /// Posted and written-off debt.
     pub(super) fn claim(&self) -> u64 {
         self.receivables().total().saturating_add(self.written_off)
+    }
+
+    /// Checks that a plain waiver or credit only cancels debt, and pays nothing out.
+    pub(crate) fn check_within_debt(&self, decision: Decision) -> Result<(), Rejection> {
+        let accrued = || {
+            let mut next = Outcome::of(self);
+            next.post_accrued();
+            next.line
+        };
+        if let Decision::Waive(Some(amount)) = decision {
+            check_amount(amount, accrued().unpaid_charges())
+        } else if let Decision::Credit(amount) = decision {
+            check_amount(amount, accrued().claim())
+        } else {
+            Ok(())
+        }
+    }
+
+    fn unpaid_charges(&self) -> u64 {
+        self.debts.sum(|item| !item.kind.is_principal())
     }
 
     /// Drops the written-off charges on principal that a dispute cancelled after its write-off.
@@ -78,7 +100,7 @@ impl Outcome {
     /// Penalties go first, then fees, then interest; unpaid ones before paid ones.
     pub(super) fn waive(&mut self, amount: Option<u64>) -> Result<u64, Rejection> {
         self.post_accrued();
-        let charges = self.line.debts.sum(|item| !item.kind.is_principal());
+        let charges = self.line.unpaid_charges();
         let amount = amount.unwrap_or(charges);
         let payments = &self.line.facts.payments;
         let paid = sum(Charges::KINDS.map(|kind| payments.charges(kind))).min(payments.total());

@@ -41,9 +41,10 @@ pub enum Decision {
     /// Ends the dispute of this purchase, and bills the amount again.
     Reject(TransferId),
     RefuseRestructuring,
-    /// Waives this much of the penalties, fees and interest, or all that are unpaid.
+    /// Waives this much of the penalties, fees and interest, or all that are unpaid. Below
+    /// [`Feature::GuardedCorrections`], an amount is as in [`Self::WaiveIncludingPaid`].
     Waive(Option<u64>),
-    /// Forgives this much of the debt, and then of what was repaid.
+    /// Forgives this much of the debt. Below that feature, it is [`Self::CreditIncludingPaid`].
     Credit(u64),
     /// Closes the line, and forgives all but this much.
     SettleForLess(u64),
@@ -52,6 +53,10 @@ pub enum Decision {
     /// Sets the daily interest of new borrowing, in parts per million.
     SetRate(u32),
     SetBillDay(u8),
+    /// Waives this much of the unpaid charges, and then returns paid ones.
+    WaiveIncludingPaid(u64),
+    /// Forgives this much of the debt, and then returns what was repaid.
+    CreditIncludingPaid(u64),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -140,7 +145,12 @@ impl Line {
                 Decision::Reject(id) => (CaseKind::Rejected(id), next.reject(id)?),
                 Decision::RefuseRestructuring => (CaseKind::Refused, next.refuse_request()?),
                 Decision::Waive(amount) => (CaseKind::Waived, next.waive(amount)?),
-                Decision::Credit(amount) => (CaseKind::Credited, next.give_credit(amount)?),
+                Decision::WaiveIncludingPaid(amount) => {
+                    (CaseKind::Waived, next.waive(Some(amount))?)
+                }
+                Decision::Credit(amount) | Decision::CreditIncludingPaid(amount) => {
+                    (CaseKind::Credited, next.give_credit(amount)?)
+                }
                 Decision::SettleForLess(amount) => {
                     (CaseKind::SettledForLess, next.settle_for_less(amount)?)
                 }

@@ -242,12 +242,12 @@ impl Game {
             Move::SettleForLess => (CreditCorrection::Settlement, Some(amount), owed - amount),
             _ => (CreditCorrection::Fraud, None, i64::from(u32::MAX)),
         };
-        let name = line.name.clone();
+        let (name, sent) = (line.name.clone(), self.including_paid(kind, amount));
         let made = call!(
             self.api,
             CorrectCreditRequest {
                 name,
-                kind: kind.into(),
+                kind: sent.into(),
                 amount: amount.and_then(cny),
                 reason: reason()
             }
@@ -268,12 +268,26 @@ impl Game {
     pub(super) fn apologise(&mut self, line: &Line) -> Option<()> {
         let (name, kind, amount) =
             (line.name.clone(), CreditCorrection::Credit, 1 + self.step.amount / 20);
+        let sent = self.including_paid(kind, Some(amount));
         call!(
             self.api,
-            CorrectCreditRequest { name, kind: kind.into(), amount: cny(amount), reason: reason() }
+            CorrectCreditRequest { name, kind: sent.into(), amount: cny(amount), reason: reason() }
         )?;
         self.note_correction(line, kind, amount);
         Some(())
+    }
+
+    /// The kind that may return payments at the cluster's level, so that a history is the same at every level.
+    fn including_paid(&self, kind: CreditCorrection, amount: Option<i64>) -> CreditCorrection {
+        let must_say = amount.is_some()
+            && ledger::Feature::GuardedCorrections.is_on_at(self.api.cluster.level());
+        if must_say && kind == CreditCorrection::Waiver {
+            CreditCorrection::WaiverIncludingPaid
+        } else if must_say && kind == CreditCorrection::Credit {
+            CreditCorrection::CreditIncludingPaid
+        } else {
+            kind
+        }
     }
 
     fn note_correction(&mut self, line: &Line, kind: CreditCorrection, forgiven: i64) {

@@ -1,6 +1,6 @@
 //! What a case leaves behind: charges, marks, defaults and due dates.
 
-use ledger::feature::{LEVEL_3, LEVEL_4};
+use ledger::feature::{LEVEL_3, LEVEL_4, LEVEL_5, LEVEL_6};
 use ledger::{ChildScan, Command, Direction};
 use products::Rate;
 use products::bank::Word;
@@ -189,6 +189,51 @@ fn corrections_return_what_was_paid_and_no_more() {
     assert_eq!(it.gained(), -20_000);
     it.win(bought);
     assert_eq!(it.gained(), 0);
+}
+
+/// A borrower who has paid one period of three, with its fee of 230, and owes 20,000.
+fn partly_repaid() -> Borrower {
+    let mut it = borrower();
+    it.shop(30_000, Some(THREE_PERIODS), false).unwrap();
+    it.ask(&AUTOPAY).unwrap();
+    it.reach("02-20");
+    it.scene.raise_level_to(LEVEL_5);
+    assert_eq!(it.refused(&decide(Decision::CreditIncludingPaid(1))), "INVALID_COMMAND");
+    it.scene.raise_level_to(LEVEL_6);
+    assert_eq!((it.gained(), it.owes()), (-10_230, 20_000));
+    it
+}
+
+#[test]
+fn a_correction_pays_out_only_if_it_says_so() {
+    let mut it = partly_repaid();
+    assert_eq!(it.refused(&decide(Decision::Waive(Some(230)))), "NO_ELIGIBLE_DEBT");
+    assert_eq!(it.refused(&decide(Decision::Credit(20_001))), "CREDIT_OUT_OF_RANGE");
+    it.ask(&decide(Decision::Credit(20_000))).unwrap();
+    assert_eq!((it.gained(), it.owes()), (-10_230, 0));
+    it.ask(&decide(Decision::WaiveIncludingPaid(230))).unwrap();
+    it.ask(&decide(Decision::CreditIncludingPaid(10_000))).unwrap();
+    assert_eq!(it.gained(), 0);
+}
+
+#[test]
+fn the_same_correction_applies_once_in_a_day() {
+    let mut it = partly_repaid();
+    for decision in [Decision::Credit(100), Decision::WaiveIncludingPaid(100), Decision::Credit(50)]
+    {
+        it.ask(&decide(decision)).unwrap();
+    }
+    it.scene.restart();
+    for decision in [
+        Decision::Credit(100),
+        Decision::CreditIncludingPaid(100),
+        Decision::WaiveIncludingPaid(100),
+    ] {
+        assert_eq!(it.refused(&decide(decision)), "CORRECTION_REPEATED");
+    }
+    it.reach("02-22");
+    it.ask(&decide(Decision::Credit(100))).unwrap();
+    assert_eq!((it.gained(), it.owes()), (-10_130, 19_750));
 }
 
 #[test]

@@ -134,6 +134,12 @@ impl LineRequest for v1::CorrectCreditRequest {
             CreditCorrection::Credit => {
                 Some(Decision::Credit(read.money("amount", amount)?.minor()))
             }
+            CreditCorrection::WaiverIncludingPaid => {
+                Some(Decision::WaiveIncludingPaid(read.money("amount", amount)?.minor()))
+            }
+            CreditCorrection::CreditIncludingPaid => {
+                Some(Decision::CreditIncludingPaid(read.money("amount", amount)?.minor()))
+            }
             CreditCorrection::Settlement => {
                 Some(Decision::SettleForLess(read.money("amount", amount)?.minor()))
             }
@@ -144,7 +150,7 @@ impl LineRequest for v1::CorrectCreditRequest {
                 Some(Decision::Fraud)
             }
             CreditCorrection::Unspecified => {
-                let kinds = "waiver, credit, settlement or fraud";
+                let kinds = "waiver, credit, settlement, fraud, waiver_including_paid or credit_including_paid";
                 read.fields.wrong("kind", invalid::choice(self.kind, kinds));
                 None
             }

@@ -1,0 +1,50 @@
+//! Recognises a lender's correction that is sent again under a new key: by a second clerk, or by running a command twice.
+//!
+//! The reason is not compared. Two clerks word it differently, and it must stay erasable.
+
+use bincode::{Decode, Encode};
+use ledger::{Rejection, Time};
+
+use crate::loan::line::{Case, CaseKind};
+
+/// How long the same correction counts as a repeat: a day, which covers a change of shift.
+const REPEAT_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// Maximum corrections that a line remembers. It bounds the order's body.
+const REMEMBERED_MAX: usize = 16;
+
+/// A line's latest waivers and credits, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct RecentCorrections(Vec<Correction>);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+struct Correction {
+    is_waiver: bool,
+    minor: u64,
+    until: Time,
+}
+
+impl RecentCorrections {
+    /// Remembers a waiver or a credit. One that names no amount cancels only what is unpaid, so it is never a repeat.
+    pub(super) fn add(
+        &mut self,
+        case: &Case,
+        names_amount: bool,
+        now: Time,
+    ) -> Result<(), Rejection> {
+        if !matches!(case.kind, CaseKind::Waived | CaseKind::Credited) {
+            return Ok(());
+        }
+        let (is_waiver, minor) = (case.kind == CaseKind::Waived, case.amount);
+        self.0.retain(|it| now < it.until);
+        let same = self.0.iter().rfind(|it| (it.is_waiver, it.minor) == (is_waiver, minor));
+        if let Some(&Correction { until, .. }) = same.filter(|_| names_amount) {
+            return Err(Rejection::CorrectionRepeated { requested: minor, until });
+        }
+        if self.0.len() >= REMEMBERED_MAX {
+            self.0.remove(0);
+        }
+        self.0.push(Correction { is_waiver, minor, until: now.plus_ms(REPEAT_MS) });
+        Ok(())
+    }
+}
