@@ -5,6 +5,8 @@
 //! | at feature level 2 | a bookmark under the file's hash | content |
 //! | at feature level 1, or by the first release | an outcome under one of its first keys | line |
 
+use std::time::SystemTime;
+
 use app::exit::Failure;
 
 use super::accounts::{Accounts, find_derived, find_owned};
@@ -43,17 +45,11 @@ impl Import {
         patience: &RetryDeadline,
     ) -> Result<Admitted, Failure> {
         let history = cluster.1;
-        let modified = || self.job.file.metadata().and_then(|file| file.modified()).ok();
-        let before = modified();
+        let before = self.modified();
         let released = released::read(&self.source, &self.map, self.job.aliases.as_ref())?;
         let mut current = if released.is_some() { self.read() } else { Ok(self.read()?) };
         let keys = self.keys()?;
-        if before != modified() {
-            return Err(self.source.error(
-                "the file changed while it was read; nothing was paid",
-                "run the command again",
-            ));
-        }
+        self.check_unmodified(before)?;
         let recorded =
             history.bookmark(&keys.file_bookmark()).await?.map(|bookmark| bookmark.content);
         let may_be_unrecorded =
@@ -87,9 +83,7 @@ impl Import {
             self.check_rereadings(history, &mut run, &existing).await?;
         }
         let is_begun = may_be_unrecorded && run.is_begun(history, self.periods, true).await?;
-        if !is_begun && !is_unchanged {
-            run.plan.unread_sheets.take().map_or(Ok(()), Err)?;
-        }
+        run.plan.unread_sheets.take().filter(|_| !is_begun && !is_unchanged).map_or(Ok(()), Err)?;
         if is_begun && !self.map.has_identity() {
             self.screen.warn(format_args!("this import began at feature level 1: {UNPROTECTED}"));
             return Ok(run);
@@ -116,6 +110,18 @@ impl Import {
         self.record_encoding(history, &run).await?;
         self.record(history, &mut run, &fingerprint, is_unchanged).await?;
         Ok(run)
+    }
+
+    fn modified(&self) -> Option<SystemTime> {
+        self.job.file.metadata().and_then(|file| file.modified()).ok()
+    }
+
+    fn check_unmodified(&self, before: Option<SystemTime>) -> Result<(), Failure> {
+        if before == self.modified() {
+            return Ok(());
+        }
+        let cause = "the file changed while it was read; nothing was paid";
+        Err(self.source.error(cause, "run the command again"))
     }
 
     /// Checks a run that continues an earlier release's reading of the file.

@@ -131,7 +131,7 @@ impl UnknownItems {
     }
 }
 
-#[allow(non_upper_case_globals, reason = "generated")]
+#[allow(non_upper_case_globals, clippy::too_many_lines, reason = "generated")]
 pub(crate) mod schemas {
     use super::Described;
     use super::schema::{Content, Field, Schema};

@@ -10,13 +10,13 @@ use crate::history::{Answer, Call, End};
 
 /// The way that several calls take together.
 pub(crate) enum Carrier {
-    Batch(Client),
+    Batch(Box<Client>),
     Session(Session),
 }
 
 impl Carrier {
     pub(crate) fn batch(client: &Client) -> Self {
-        Self::Batch(client.clone().with_timeout(REQUEST_MAX))
+        Self::Batch(Box::new(client.clone().with_timeout(REQUEST_MAX)))
     }
 
     pub(crate) fn session(client: &Client) -> Self {

@@ -165,9 +165,8 @@ impl Command {
             Self::Direct { name: Name::Biller(..), .. } => Feature::HouseholdBills.level(),
             Self::Direct { name: Name::KeptMethods(_), .. } => Feature::EnabledMethods.level(),
             Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
-            Self::Direct { name: Name::LendingCap(..) | Name::LendingUsed(..), .. } => {
-                Feature::LendingCaps.level()
-            }
+            Self::Direct { name: Name::LendingCap(..), .. }
+            | Self::Direct { name: Name::LendingUsed(..), .. } => Feature::LendingCaps.level(),
             Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
             Self::Open { currency, .. }
             | Self::Transfer { currency, .. }

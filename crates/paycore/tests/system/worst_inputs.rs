@@ -15,7 +15,7 @@ use tonic_prost::ProstCodec;
 use wire::Encoded;
 use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 
-use crate::support::{Cluster, http};
+use crate::support::{Cluster, post_without_key};
 
 fn field(number: u32, value: &[u8]) -> Vec<u8> {
     let mut field = Vec::new();
@@ -73,7 +73,7 @@ fn a_gateway_refuses_them_within_ten_times_the_size_limit() {
         let (before, began) = (cluster.gateway_peak_bytes(), Instant::now());
         let answer = if path.starts_with("/v1") {
             let body = str::from_utf8(&request).unwrap();
-            http::post_without_key(&cluster.http, path, body).unwrap().1
+            post_without_key(&cluster.http, path, body).unwrap().1
         } else {
             grpc(&cluster, path, request)
         };

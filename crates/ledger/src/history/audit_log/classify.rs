@@ -144,12 +144,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
             (*tenant, AuditAction::Treasury.on(format!("tenants/{}", tenant.0), detail))
         }
         Name::MerchantFee(tenant, merchant) => {
-            let detail = if let Record::Number(ppm) = record {
-                format!("fee rate set to {ppm} ppm")
-            } else {
-                "own fee rate removed".to_owned()
-            };
-            (*tenant, AuditAction::Treasury.on(merchant.to_string(), detail))
+            (*tenant, AuditAction::Treasury.on(merchant.to_string(), fee_rate(record)))
         }
         Name::Biller(tenant, account) => {
             of_tenant(*tenant, format!("bills from {account} {permission}"))
@@ -174,6 +169,11 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
 
 fn of_tenant(tenant: TenantId, detail: String) -> (TenantId, Privileged) {
     (tenant, AuditAction::Tenant.on(format!("tenants/{}", tenant.0), detail))
+}
+
+fn fee_rate(record: &Record) -> String {
+    let Record::Number(ppm) = record else { return "own fee rate removed".to_owned() };
+    format!("fee rate set to {ppm} ppm")
 }
 
 fn api_key(record: &Record) -> (TenantId, String) {

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::{
     AccountId, Amount, Currency, DeviceKeyId, Effect, Limit, Order, Present, Rejection, Report,
-    Step, TenantId,
+    Step, TenantId, Time,
 };
 
 use super::{
@@ -119,15 +119,6 @@ impl WalletAction {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         let now = present.now;
-        let expiry = |currency, ttl_ms, max| {
-            if currency != record.currency {
-                return Err(Rejection::CurrencyMismatch);
-            }
-            (1..=max)
-                .contains(&ttl_ms)
-                .then(|| now.plus_ms(ttl_ms))
-                .ok_or(Rejection::InvalidCommand)
-        };
         let event = match self {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
@@ -138,7 +129,7 @@ impl WalletAction {
                 return Ok(switch(&body, false, present).with_all(ended).with(revoked));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
-                let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
+                let expires = expiry(record, currency, now, ttl_ms, AUTHORIZED_MS_MAX)?;
                 let (id, method) = (
                     AuthorizationId::new(nonce, now),
                     method(&body, verification, record.tenant, present)?,
@@ -155,7 +146,7 @@ impl WalletAction {
                 WalletEvent::Created(id, method)
             }
             Self::AuthorizeStanding { nonce, proof: _, terms, currency, ttl_ms } => {
-                let expires = expiry(currency, ttl_ms, STANDING_MS_MAX)?;
+                let expires = expiry(record, currency, now, ttl_ms, STANDING_MS_MAX)?;
                 let id = AuthorizationId::new(nonce, now);
                 add_standing(&mut body, Standing { id, terms, expires }, present)?;
                 body.ended_mandates.retain(|link| terms.scope != Scope::Bills(*link));
@@ -197,6 +188,20 @@ impl WalletAction {
         };
         Ok(body.step().report(event.to(body.account)))
     }
+}
+
+/// When an authorization ends. It must be in the wallet's currency.
+fn expiry(
+    record: &Order,
+    currency: Currency,
+    now: Time,
+    ttl_ms: u64,
+    max_ms: u64,
+) -> Result<Time, Rejection> {
+    if currency != record.currency {
+        return Err(Rejection::CurrencyMismatch);
+    }
+    (1..=max_ms).contains(&ttl_ms).then(|| now.plus_ms(ttl_ms)).ok_or(Rejection::InvalidCommand)
 }
 
 fn switch(body: &Body, is_on: bool, present: Present<'_>) -> Step {
