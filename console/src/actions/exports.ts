@@ -3,6 +3,7 @@ import type { Posting } from '../api/resources';
 import { save } from '../api/save';
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
+import { textCell } from '../text/csv';
 import { decimal } from '../text/money';
 import { plusDays, startOf } from '../text/time';
 import { choicesOf } from './accounts';
@@ -11,8 +12,7 @@ import { InputError, action, paycore } from './action.svelte';
 /** An export is built in the browser's memory. A daily bill has no such limit. */
 const PAGES_MAX = 10;
 
-/** A spreadsheet would run a text that starts like a formula. */
-const cell = (text: string) => `"${text.replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
+const cell = (text: string) => `"${textCell(text).replaceAll('"', '""')}"`;
 
 function row(posting: Posting): string {
   const amounts = ['debit', 'credit'].map((side) => (posting.side === side ? decimal(posting.amount) : ''));

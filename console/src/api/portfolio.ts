@@ -1,5 +1,6 @@
 // The portfolio report, which the API gives in pages that add up.
 
+import { textCell } from '../text/csv';
 import { decimal } from '../text/money';
 import { scan } from './http';
 
@@ -37,6 +38,6 @@ export async function readPortfolio(path: string): Promise<{ rows: PortfolioRow[
 
 /** As `paycore credit portfolio --csv` prints it. */
 export function portfolioCsv(rows: PortfolioRow[]): string {
-  const cells = (row: PortfolioRow) => [row.product.replace(/^-/, "'-"), row.currency_code, ...COUNTS.map((name) => row[name]), ...AMOUNTS.map((name) => decimal(amountIn(row, name)))];
+  const cells = (row: PortfolioRow) => [textCell(row.product), row.currency_code, ...COUNTS.map((name) => row[name]), ...AMOUNTS.map((name) => decimal(amountIn(row, name)))];
   return [['product', 'currency', ...COUNTS, ...AMOUNTS], ...rows.map(cells)].map((line) => `${line.join(',')}\n`).join('');
 }
