@@ -96,7 +96,7 @@ fn passwords_under_the_old_and_the_new_secret_work_side_by_side() {
 
 #[test]
 fn a_password_secret_is_retired_and_never_dropped() {
-    let mut cluster = cluster("[passwords]");
+    let mut cluster = cluster(PASSWORDS);
     let [account, shop] = [(); 2].map(|()| open(&cluster));
     assert!(succeeds(&cluster, &format!("password set {account}"), "135790\n"));
     let payer_code = |cluster: &Cluster| {
@@ -112,7 +112,7 @@ fn a_password_secret_is_retired_and_never_dropped() {
     let [old, new] =
         ["a", "b"].map(|digit| access::MacKey::read(&digit.repeat(64)).unwrap().fingerprint());
     let accepting = format!("accept_changes = ['passwords.secret=fingerprint:{new}']\nshards = 1");
-    let section = format!("[passwords]\n{}", STEPS[0]);
+    let section = format!("{PASSWORDS}\n{}", STEPS[0]);
     for (edits, says) in [
         (vec![dropped], "would be locked out"),
         (vec![dropped, ("shards = 1", accepting.as_str())], "would lock customers out"),
