@@ -112,7 +112,7 @@ impl Field {
         inner
     }
 
-    #[inline]
+    #[inline(always)]
     fn take<'a>(&self, wire_type: WireType, bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
         // prost reads the entry of a map as length-delimited, whatever its key says.
         let is_message = matches!(self.content, Content::Message(_));
@@ -209,14 +209,26 @@ impl Schema {
     }
 }
 
-#[inline]
+/// Reads the key of a text or a number below field 16 directly, because nearly every key is one.
+#[inline(always)]
 fn take_key(bytes: &mut &[u8]) -> Option<(u32, WireType)> {
-    if bytes.is_empty() { None } else { decode_key(bytes).ok() }
+    let (key, rest) = bytes.split_first()?;
+    let wire_type = match (key >> 3, key & 7) {
+        (1..16, 0) => WireType::Varint,
+        (1..16, 2) => WireType::LengthDelimited,
+        _ => return decode_key(bytes).ok(),
+    };
+    *bytes = rest;
+    Some(((key >> 3).into(), wire_type))
 }
 
 /// Consumes a field's value, and returns it without its length.
-#[inline]
+#[inline(always)]
 pub(crate) fn take_value<'a>(wire_type: WireType, bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+    if let (WireType::LengthDelimited, [length @ 0..0x80, rest @ ..]) = (wire_type, *bytes) {
+        *bytes = rest;
+        return bytes.split_off(..usize::from(*length));
+    }
     let length = match wire_type {
         WireType::Varint => bytes.iter().position(|byte| *byte < 0x80)?.checked_add(1)?,
         WireType::LengthDelimited => usize::try_from(decode_varint(bytes).ok()?).ok()?,
