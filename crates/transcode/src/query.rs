@@ -16,7 +16,6 @@ pub const PAIRS_MAX: usize = 32;
 /// `/` instead.
 pub const MARK: char = '?';
 
-/// The only parameter that may be empty, besides a map's values. An empty filter would widen a list, up to every customer's rows.
 const CURSOR: &str = "cursor";
 
 /// The field name under which an error reports a parameter.
@@ -66,7 +65,7 @@ pub(crate) fn read(
             Some(parameter) if is_repeated && !parameter.field.descriptor.is_list() => {
                 Err("is repeated; send it once".to_owned())
             }
-            Some(_) if text.is_empty() && keyed.is_none() && base != CURSOR => {
+            Some(parameter) if text.is_empty() && !parameter.may_be_empty() => {
                 Err("is empty; send a value, or leave the parameter out".to_owned())
             }
             Some(parameter) => parameter.store(message, key, text),
@@ -85,12 +84,19 @@ fn unknown(known: &[Parameter]) -> String {
 }
 
 impl Parameter {
+    /// An empty filter would widen a list, up to every customer's rows. A required field is left for its method to refuse.
+    fn may_be_empty(&self) -> bool {
+        self.field.rule.required
+            || self.field.descriptor.is_map()
+            || self.field.parameter() == CURSOR
+    }
+
     fn store(&self, mut message: &mut DynamicMessage, key: &str, sent: &str) -> Result<(), String> {
         let Field { descriptor, form, .. } = self.field;
-        let value = if matches!(form, Form::Time) {
-            text::parse(self.field, &rfc3339::restore_plus(sent))?
-        } else {
-            text::parse(self.field, sent)?
+        let value = match (form, sent) {
+            (Form::Enum(..), "") => return Ok(()),
+            (Form::Time, _) => text::parse(self.field, &rfc3339::restore_plus(sent))?,
+            _ => text::parse(self.field, sent)?,
         };
         for parent in &self.parents {
             let nested = message.get_field_mut(&parent.descriptor).as_message_mut();
