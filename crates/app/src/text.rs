@@ -27,12 +27,15 @@ pub fn decode<R: BufRead>(bytes: R, named: Option<&'static Encoding>) -> Text<R>
 pub fn failure(file: impl std::fmt::Display, why: &io::Error) -> Failure {
     match why.get_ref().and_then(|it| it.downcast_ref::<InvalidBytes>()) {
         Some(invalid) => Failure::coded("INVALID_FIELD", format!("{file}, {}", invalid.cause()))
-            .with_hint(NAME_THE_ENCODING),
+            .with_hint(if invalid.encoding == UTF_8 { NAME_THE_ENCODING } else { NAME_ANOTHER }),
         None => Failure::io(file, why),
     }
 }
 
-const NAME_THE_ENCODING: &str = "pass --encoding gb18030 for a file from Chinese Excel, or --encoding windows-1252 for a Western one; \
+const NAME_THE_ENCODING: &str = "pass --encoding gb18030 for a file from Chinese Excel, --encoding windows-1252 for a Western one, \
+    or --encoding utf-16le; a file that starts with a byte order mark ignores the flag, and must be corrected";
+
+const NAME_ANOTHER: &str = "name the file's true encoding with --encoding, or leave the flag out for UTF-8; \
     a file that starts with a byte order mark ignores the flag, and must be corrected";
 
 #[derive(Debug, thiserror::Error)]

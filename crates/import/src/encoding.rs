@@ -2,12 +2,12 @@
 //! look unpaid, even to `--skip-paid`.
 
 use app::exit::Failure;
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, GB18030, UTF_8};
 use spreadsheet::{Payment, Record, Table};
 
 use super::accounts::{Accounts, find_owned};
 use super::job::Import;
-use super::keys::Scheme;
+use super::keys::{Keys, Scheme};
 use super::plan::Plan;
 use super::resume::Admitted;
 use super::retries::last_outcome;
@@ -15,37 +15,81 @@ use super::row::Row;
 use super::spool::{CHUNK_ROWS, Spool, chunk};
 use crate::history::{History, Outcome, Written, all};
 
-/// The rows that another encoding reads differently, as it reads them.
+/// More than there are encodings.
+const ENCODINGS_MAX: usize = 64;
+
+/// The rows that an earlier run's encoding reads differently, as it reads them.
 #[derive(Debug)]
 pub(super) struct Rereading {
     encoding: &'static Encoding,
     rows: Spool<Row>,
 }
 
+impl Rereading {
+    pub(super) fn new(encoding: &'static Encoding) -> Result<Self, Failure> {
+        Ok(Self { encoding, rows: Spool::new()? })
+    }
+}
+
 impl Plan {
-    /// Notes a row whose names are not ASCII. An encoding in which the row is invalid cannot have read the file, and is dropped.
+    /// Notes a row whose names are not ASCII.
     pub(super) fn reread(
         &mut self,
         table: &Table,
         record: &Record,
         payment: Payment,
     ) -> Result<(), Failure> {
-        if self.assumed_encoding.is_none() {
-            self.assumed_encoding = table.assumed_encoding().map(Encoding::name);
-            for encoding in table.other_encodings() {
-                self.rereadings.push(Rereading { encoding, rows: Spool::new()? });
+        self.assumed_encoding = table.assumed_encoding().map(Encoding::name);
+        for Rereading { encoding, rows } in &mut self.rereadings {
+            for cells in table.reread(&record.cells, encoding) {
+                // A row whose key is the same in both readings is recognised as usual.
+                let other = self.reading.row(&Record::new(record.row, cells), payment);
+                if let (Ok(other), Ok(own)) = (other, self.reading.row(record, payment))
+                    && (other.payer != own.payer
+                        || other.identity != own.identity
+                        || (own.identity.is_none() && other.payee != own.payee))
+                {
+                    rows.push(&other)?;
+                }
             }
-        }
-        for mut other in std::mem::take(&mut self.rereadings) {
-            let cells = record.cells.iter().map(|cell| table.reread(cell, other.encoding));
-            let Some(cells) = cells.collect() else { continue };
-            if let Ok(row) = self.reading.row(&Record::new(record.row, cells), payment) {
-                other.rows.push(&row)?;
-            }
-            self.rereadings.push(other);
         }
         Ok(())
     }
+}
+
+/// The encodings in which the namespace's runs have read their files.
+pub(super) async fn earlier(
+    history: &impl History,
+    keys: &Keys,
+) -> Result<Vec<&'static Encoding>, Failure> {
+    let mut earlier = Vec::new();
+    for number in 0..ENCODINGS_MAX {
+        let Some(listed) = history.bookmark(&list_bookmark(keys, number)).await? else { break };
+        earlier.extend(Encoding::for_label(listed.content.as_bytes()));
+    }
+    // Runs that listed nothing chose between these two.
+    if earlier.is_empty() && history.bookmark(&keys.run_bookmark(1)).await?.is_some() {
+        earlier = vec![UTF_8, GB18030];
+    }
+    Ok(earlier)
+}
+
+async fn list(
+    history: &impl History,
+    keys: &Keys,
+    encoding: &'static Encoding,
+) -> Result<(), Failure> {
+    for number in 0..ENCODINGS_MAX {
+        if history.write(&list_bookmark(keys, number), encoding.name()).await? != Written::Conflict
+        {
+            break;
+        }
+    }
+    Ok(())
+}
+
+fn list_bookmark(keys: &Keys, number: usize) -> String {
+    keys.bookmark("encodings", &number.to_string())
 }
 
 impl Import {
@@ -76,7 +120,7 @@ impl Import {
                 return Err(self.source.error_at(
                     line,
                     format!("an earlier import read this row as {name} and paid it; nothing was paid now"),
-                    format!("pass --encoding {name}; or, if that was wrong, reverse its payments and save the file as .xlsx"),
+                    format!("pass --encoding {name} if that was right; or else remove the rows that it paid"),
                 ));
             }
         }
@@ -117,6 +161,10 @@ impl Import {
         history: &impl History,
         run: &Admitted,
     ) -> Result<(), Failure> {
+        let own = self.job.format.encoding.unwrap_or(UTF_8);
+        for encoding in self.earlier_encodings.iter().copied().chain([own]) {
+            list(history, &run.keys, encoding).await?;
+        }
         let Some(encoding) = run.plan.assumed_encoding else { return Ok(()) };
         if history.write(&bookmark(run), encoding).await? == Written::Conflict {
             // Another importer was first.

@@ -7,12 +7,14 @@ use app::context::Aliases;
 use app::exit::Failure;
 use app::output::{Screen, money};
 use clap::ValueEnum;
+use encoding_rs::Encoding;
 use ledger::AMOUNT_MAX;
 use rust_decimal::Decimal;
 use sha2::{Digest, Sha256};
 use spreadsheet::{Options, PaymentColumns, Source, Table};
 use tokio::time::Instant;
 
+use super::encoding::Rereading;
 use super::keys::Keys;
 use super::map::{Map, Opening};
 use super::plan::Plan;
@@ -69,6 +71,8 @@ pub struct Import {
     pub(super) source: Source<'static>,
     pub(super) periods: u32,
     pub(super) report: Report,
+    /// Empty until the cluster has been asked.
+    pub(super) earlier_encodings: Vec<&'static Encoding>,
     began: Instant,
 }
 
@@ -96,7 +100,16 @@ impl Job {
             )
             .with_hint("write a row for each date"));
         }
-        Ok(Import { job: self, screen, map, source, periods, report, began })
+        Ok(Import {
+            job: self,
+            screen,
+            map,
+            source,
+            periods,
+            report,
+            earlier_encodings: Vec::new(),
+            began,
+        })
     }
 }
 
@@ -133,6 +146,8 @@ impl Import {
             skips_bad_rows: self.job.on_error == OnError::Continue,
         };
         let mut plan = Plan::new(reading)?;
+        plan.rereadings =
+            self.earlier_encodings.iter().copied().map(Rereading::new).collect::<Result<_, _>>()?;
         plan.unread_sheets = table.check_sheets().err();
         plan.detected = table.payments(&columns, |record, payment| {
             let is_ascii = |name| record.text(name).is_ok_and(str::is_ascii);

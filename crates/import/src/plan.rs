@@ -40,7 +40,7 @@ pub(super) struct Plan {
     pub(super) detected: String,
     /// The encoding, if another one could give other names or identities.
     pub(super) assumed_encoding: Option<&'static str>,
-    /// The other encodings in which all of its rows are valid.
+    /// One for each encoding of the namespace's earlier runs.
     pub(super) rereadings: Vec<Rereading>,
     /// Stops a new run. One that has begun goes on, because choosing a sheet would change its bookmark.
     pub(super) unread_sheets: Option<Failure>,

@@ -21,7 +21,7 @@ use super::run_log::RunLog;
 use super::settle::RetryDeadline;
 use super::sink::PaymentSink;
 use super::spool::chunk;
-use super::{rounding, spelling};
+use super::{encoding, rounding, spelling};
 use crate::history::{History, Outcome, all};
 
 /// Payments that an importer has in flight. It sends no later one until some of these have an outcome.
@@ -46,9 +46,10 @@ impl Import {
     ) -> Result<Admitted, Failure> {
         let history = cluster.1;
         let before = self.modified();
+        let keys = self.keys()?;
+        self.earlier_encodings = encoding::earlier(history, &keys).await?;
         let released = released::read(&self.source, &self.map, self.job.aliases.as_ref())?;
         let mut current = if released.is_some() { self.read() } else { Ok(self.read()?) };
-        let keys = self.keys()?;
         self.check_unmodified(before)?;
         let recorded =
             history.bookmark(&keys.file_bookmark()).await?.map(|bookmark| bookmark.content);

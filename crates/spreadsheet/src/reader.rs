@@ -1,6 +1,5 @@
 //! Detects a table's format by trying each possible delimiter or sheet on the first rows.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::io::BufRead;
 use std::ops::ControlFlow;
@@ -9,13 +8,13 @@ use app::config::nearest;
 use app::exit::Failure;
 use calamine::Dimensions;
 use clap::ValueEnum;
-use encoding_rs::{Encoding, GB18030, UTF_8};
+use encoding_rs::{BIG5, Encoding, GB18030, UTF_8, WINDOWS_1252};
 
 use crate::bad_row::{ColumnName, shown};
 use crate::delimited::{self, Dialect};
 use crate::markup::Markup;
 use crate::options::{Delimiter, Layout, Options};
-use crate::record::{Record, Visitor, fold};
+use crate::record::{Record, Visitor, clean, fold};
 use crate::source::Source;
 use crate::workbook;
 
@@ -191,23 +190,30 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// The encodings in which an earlier run may have read the file. Short text can be valid in both: the GB18030 bytes of
-    /// 谢强 are the UTF-8 bytes of `лǿ`. A row that was paid under the other text must not be paid again.
-    pub fn other_encodings(&self) -> impl Iterator<Item = &'static Encoding> {
-        let assumed = self.assumed_encoding();
-        [UTF_8, GB18030].into_iter().filter(move |other| assumed.is_some_and(|it| it != *other))
+    /// What cells were if a run read them as `other`: from these bytes, or from a copy that was saved as UTF-8 or GB18030. The
+    /// GB18030 bytes of 谢强 are the UTF-8 bytes of `лǿ`, and a row that was paid under either text must not be paid again.
+    pub fn reread(
+        &self,
+        cells: &[String],
+        other: &'static Encoding,
+    ) -> impl Iterator<Item = Vec<String>> {
+        let own = self.assumed_encoding().filter(|it| ![UTF_8, GB18030].contains(it));
+        let saved_as = [UTF_8, GB18030].into_iter().chain(own).filter(move |it| *it != other);
+        saved_as.filter_map(move |saved_as| {
+            let reread = |cell: &String| {
+                let (bytes, ..) = saved_as.encode(cell);
+                let text = other.decode_without_bom_handling_and_without_replacement(&bytes)?;
+                Some(clean(&text))
+            };
+            cells.iter().map(reread).collect()
+        })
     }
 
-    /// What another encoding makes of a cell's bytes, if they are valid in it.
-    pub fn reread(&self, cell: &str, other: &'static Encoding) -> Option<String> {
-        let (bytes, ..) = self.assumed_encoding()?.encode(cell);
-        other.decode_without_bom_handling_and_without_replacement(&bytes).map(Cow::into_owned)
-    }
-
-    /// What else an id was in one of the [other encodings](Self::other_encodings).
+    /// What else an id was in the encodings that paycore's messages suggest.
     pub fn other_readings(&self, id: &str) -> Vec<String> {
-        let others = self.other_encodings().filter(|_| !id.is_ascii());
-        others.filter_map(|other| self.reread(id, other)).collect()
+        let cells = [id.to_owned()];
+        let others = [UTF_8, GB18030, BIG5, WINDOWS_1252].into_iter().filter(|_| !id.is_ascii());
+        others.flat_map(|other| self.reread(&cells, other)).flatten().collect()
     }
 
     /// The titles of the columns. Empty for a table without a header.

@@ -113,7 +113,12 @@ async fn an_edited_file_is_not_paid_again_in_another_encoding() {
     let map = MAP.replace(r#""amount" }"#, r#""amount", identity = "{id}" }"#);
     let by_identity = (map, "id,from,to,amount\nno-é,till,a,5\n", "2,till,b,7\n");
     for (map, first, added) in [by_name, by_identity] {
-        for (first_encoding, wrong) in [("gb18030", None), ("utf-8", Some("windows-1252"))] {
+        for (first_encoding, wrong) in [
+            ("gb18030", None),
+            ("utf-8", Some("windows-1252")),
+            ("windows-1252", None),
+            ("big5", Some("gb18030")),
+        ] {
             let bank = Bank::reliable();
             let run = async |file: &str, encoding: Option<&str>| {
                 let fixture = Fixture::with(&map, file.as_bytes());
@@ -126,6 +131,9 @@ async fn an_edited_file_is_not_paid_again_in_another_encoding() {
             let edited = format!("{first}{added}");
             let refused = run(&edited, wrong).await.unwrap_err();
             assert!(refused.hint().unwrap().to_lowercase().contains(first_encoding), "{refused}");
+            if first_encoding != "utf-8" {
+                assert!(run(&format!("\u{feff}{edited}"), None).await.is_err());
+            }
             assert_eq!(run(&edited, Some(first_encoding)).await.unwrap().tally.posted, 1);
         }
     }
