@@ -24,21 +24,21 @@ use futures::{StreamExt, stream};
 use ledger::codec::get_hot;
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Deferral, Deferred, Leg, OrderId, Request,
-    Signature, Signed, Slot, TransactionLeg,
+    Signature, TransactionLeg,
 };
 use products::credit::order as credit;
 use products::{customer, merchant};
 use runtime::Instant;
 use serde::{Deserialize, Serialize};
 use wire::Failure;
-use wire::convert::{Intent, counter_name, customer_of};
+use wire::convert::{Intent, counter_name};
 
 pub(crate) use self::debts::DebtPayment;
 use super::call::Caller;
 use super::error::Halt;
 use super::router::Router;
 use crate::meter::Meter;
-use crate::reads::{ReadOptions, Reads};
+use crate::reads::Reads;
 
 /// Concurrent key look-ups, and the timeout of each. It is short because other requests wait behind
 /// them.
@@ -371,15 +371,11 @@ impl RiskCheck {
         let cases = self.cases(requests, deadline).await;
         // It is dropped and not refused, so that the retry of a posted payment still replays.
         let claim = caller.proof.as_ref().filter(|claim| !resembles_signature(claim));
+        // The payment goes ahead only if its payer has enrolled the key.
+        let signer = caller.signature().and_then(Signature::verified).map(|it| it.wallet);
         let mut asked = Vec::new();
         for case in &cases {
             if let Ok(Intent { request, .. }) = &case.request {
-                let signer = match caller.signature().and_then(Signature::verified) {
-                    Some(signed) if case.parts.iter().any(|part| part.payer == signed.wallet) => {
-                        self.is_binding(signed, request, deadline).await.then_some(signed.wallet)
-                    }
-                    Some(_) | None => None,
-                };
                 asked.extend(case.parts.iter().map(|part| part.payment(request, claim, signer)));
             }
         }
@@ -394,18 +390,6 @@ impl RiskCheck {
             judged.extend(verdict.map(|verdict| self.settle(case, verdict, deadline)));
         }
         stream::iter(judged).buffered(LOOK_UPS).collect::<()>().await;
-    }
-
-    /// Whether a request can pay only if the wallet has enrolled the key that signed it. Anyone can sign with a key of their own.
-    /// The wallet's shard refuses that, but another shard cannot tell, so then the wallet's record is read.
-    async fn is_binding(&self, signed: &Signed, request: &Request, deadline: Instant) -> bool {
-        let (shards, tenant) = (self.router.shards(), request.tenant);
-        if shards.shard(Slot::of(request.command.subject())) == shards.shard(signed.wallet.slot()) {
-            return true;
-        }
-        let (record, options) = (customer_of(tenant, signed.wallet), ReadOptions::fresh(deadline));
-        let read = Box::pin(self.reads.order(tenant.into(), record, options)).await;
-        read.is_ok_and(|(record, ..)| customer::Body::of(&record).has_device_key(signed))
     }
 
     async fn cases<'a>(

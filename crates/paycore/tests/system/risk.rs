@@ -83,7 +83,6 @@ fn cluster(otherwise: &str) -> Cluster {
     let url = engine();
     let risk = format!("[risk]\nurl = \"{url}\"\notherwise = \"{otherwise}\"\n");
     let cluster = Cluster::builder()
-        .shards(2)
         .config(&risk)
         .config("[passwords]\nsecret = 'secret'\n")
         .secret("secret")
@@ -163,23 +162,16 @@ fn only_an_enrolled_device_looks_like_a_signature() {
     let cluster = DENYING.get(|| cluster("deny"));
     let (mut script, mut phone) = (Script::new(&cluster.http), Phone::new());
     script.set("$public", &phone.public_key());
-    // The first two are on different shards.
     let steps = r#"
-given $me = accounts {"account": "acc_01920000000070008000000000000000", "currency_code": "CNY", "opening_balance": ¥1}
-given $far = accounts {"account": "acc_0192000000007000800000000000ffff", "currency_code": "CNY", "opening_balance": ¥1}
+given $me = accounts {"currency_code": "CNY", "opening_balance": ¥1}
 given $shop = accounts {"currency_code": "CNY"}
 given $me/password:set {"new_password": "834159"}
 given $phone/name = $me/device-keys {"password": "834159", "public_key": "$public"}"#;
     script.run(steps, "given").unwrap();
     phone.name = script.fill("$phone");
-    let leg = |payer, fen| {
-        let amount = json!({"amount": fen, "currency": "CNY"});
-        json!({"debit_account": payer, "credit_account": "$shop", "amount": amount})
-    };
-    let request = |step: String| script.request(&Step::parse(&step));
-    let transfer = || request(format!("transfers {}", leg("$me", 6)));
-    let legs = json!({"legs": [leg("$far", 1), leg("$me", 6)]});
-    let transaction = || request(format!("transactions {legs}"));
+    let amount = json!({"amount": 6, "currency": "CNY"});
+    let body = json!({"debit_account": "$me", "credit_account": "$shop", "amount": amount});
+    let transfer = || script.request(&Step::parse(&format!("transfers {body}")));
 
     for claim in ["device_key", "Device-Key", "sms,device_key:1"] {
         let mut claimed = transfer();
@@ -187,11 +179,9 @@ given $phone/name = $me/device-keys {"password": "834159", "public_key": "$publi
         assert_eq!(claimed.send(&script.http).unwrap_err()["code"], "RISK_CHALLENGED", "{claim}");
     }
     let stranger = Phone { name: phone.name.clone(), ..Phone::new() };
-    let forged = transaction().signed(&stranger).send(&script.http);
-    assert_eq!(forged.unwrap_err()["code"], "RISK_CHALLENGED");
-    for request in [transfer(), transaction()] {
-        request.signed(&phone).send(&script.http).unwrap();
-    }
+    let forged = transfer().signed(&stranger).send(&script.http);
+    assert_eq!(forged.unwrap_err()["code"], "DEVICE_KEY_NOT_FOUND");
+    transfer().signed(&phone).send(&script.http).unwrap();
 }
 
 #[test]

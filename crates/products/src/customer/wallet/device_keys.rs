@@ -53,8 +53,7 @@ impl Body {
         &self.device_keys
     }
 
-    #[must_use]
-    pub fn has_device_key(&self, signed: &Signed) -> bool {
+    pub(crate) fn has_device_key(&self, signed: &Signed) -> bool {
         self.device_keys
             .iter()
             .any(|key| key.id == signed.key && key.device.public_key.x == signed.x)
