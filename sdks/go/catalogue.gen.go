@@ -394,6 +394,14 @@ const (
 	CodeDeviceKeyNotFound = "DEVICE_KEY_NOT_FOUND"
 	// Remove one, then use a new idempotency key.
 	CodeTooManyDeviceKeys = "TOO_MANY_DEVICE_KEYS"
+	// Authorize with the payment password, or let the customer enable the method with it. The idempotency key stays free.
+	CodeMethodNotEnabled = "METHOD_NOT_ENABLED"
+	// Wait until that card payment has ended. If its bank declines, pay again with a new idempotency key.
+	CodePaymentInProgress = "PAYMENT_IN_PROGRESS"
+	// Cancel the plan or stop the autopay, or use an autopay of the bill or its minimum. Then use a new idempotency key.
+	CodeScheduleConflict = "SCHEDULE_CONFLICT"
+	// Read the line's cases. If a second one is meant, send another amount or wait until `until`, with a new idempotency key.
+	CodeCorrectionRepeated = "CORRECTION_REPEATED"
 	// Correct the fields listed in the error and send the request again.
 	CodeInvalidField = "INVALID_FIELD"
 	// Add an idempotency key to the request. Generate a UUIDv7 once and send it with every retry.
@@ -470,7 +478,7 @@ const (
 	CodeOverloaded = "OVERLOADED"
 	// Retry later with the same idempotency key. Operators: add disk space to the shard's nodes.
 	CodeDiskFull = "DISK_FULL"
-	// The idempotency key reads as a UUIDv7 more than 10 minutes ahead of the cluster clock. Retry later with the same key. Operators: if the cluster clock is behind, as after more than seven days of downtime, run `paycore cluster accept-clock`. Otherwise raise the feature level to 5, which accepts keys of any time.
+	// The cluster clock is behind, as after more than seven days of downtime, so the request would be dated in the past. Retry later with the same key. Operators: if the machines' clocks are right, run `paycore cluster accept-clock`. Otherwise repair them.
 	CodeKeyFromFuture = "KEY_FROM_FUTURE"
 	// Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages.
 	CodePeerBehind = "PEER_BEHIND"
@@ -710,6 +718,10 @@ var catalogue = map[string]entry{
 	CodeSignatureExpired:       {rejected, 0},
 	CodeDeviceKeyNotFound:      {rejected, 0},
 	CodeTooManyDeviceKeys:      {rejected, 0},
+	CodeMethodNotEnabled:       {rejected, 0},
+	CodePaymentInProgress:      {rejected, 0},
+	CodeScheduleConflict:       {rejected, 0},
+	CodeCorrectionRepeated:     {rejected, 0},
 	CodeInvalidField:           {refused, 0},
 	CodeMissingKey:             {refused, 0},
 	CodeBatchTooLarge:          {refused, 0},
@@ -791,6 +803,7 @@ var additions = map[string]bool{
 	"paycore.v1.CreateChargeRequest.memo":                               true,
 	"paycore.v1.CreateChargeRequest.metadata":                           true,
 	"paycore.v1.CreateChargeRequest.ttl":                                true,
+	"paycore.v1.CreateCustomerSessionRequest.can_set_first_password":    true,
 	"paycore.v1.CreateEnvelopeRequest.greeting":                         true,
 	"paycore.v1.CreateEnvelopeRequest.metadata":                         true,
 	"paycore.v1.CreatePaymentCodeRequest.credit_product":                true,

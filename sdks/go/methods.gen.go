@@ -125,8 +125,8 @@ func (c *Client) ConfirmCard(ctx context.Context, request *v1.ConfirmCardRequest
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/ConfirmCard", keyed, request, options...)
 }
 
-// SetRepaymentPlan sets a card's plan of dated repayments. It replaces any earlier plan. An autopay of the bill waits for it. If the
-// customer has a payment password, call `CheckPassword` first.
+// SetRepaymentPlan sets a card's plan of dated repayments. It replaces any earlier plan. An autopay of the bill waits for it, and
+// one of a fixed amount excludes it (`SCHEDULE_CONFLICT`). If the customer has a payment password, call `CheckPassword` first.
 func (c *Client) SetRepaymentPlan(ctx context.Context, request *v1.SetRepaymentPlanRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/SetRepaymentPlan", keyed, request, options...)
 }
@@ -577,7 +577,8 @@ func (c *Client) RefuseCreditRestructuring(ctx context.Context, request *v1.Refu
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.CreditServicing/RefuseCreditRestructuring", keyed, request, options...)
 }
 
-// CorrectCredit waives charges, gives a credit, settles for less, or writes off for fraud. Lender only.
+// CorrectCredit waives charges, gives a credit, settles for less, or writes off for fraud. Lender only. A second waiver
+// or credit of the same amount within 24 hours gets `CORRECTION_REPEATED`.
 func (c *Client) CorrectCredit(ctx context.Context, request *v1.CorrectCreditRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.CreditServicing/CorrectCredit", keyed, request, options...)
 }
@@ -866,7 +867,7 @@ func (c *Client) SetCustomerLimit(ctx context.Context, request *v1.SetCustomerLi
 }
 
 // SetPassword sets, changes or removes the payment password. Callers other than operators must send the current password. The
-// password never reaches the cluster's nodes.
+// password never reaches the cluster's nodes. A session needs `can_set_first_password` to set a wallet's first one.
 func (c *Client) SetPassword(ctx context.Context, request *v1.SetPasswordRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/SetPassword", keyed, request, options...)
 }
@@ -962,11 +963,14 @@ func (c *Client) IterAliases(ctx context.Context, request *v1.ListAliasesRequest
 
 // PublishTable publishes a table. Its effective time must be at least one hour away (`TABLE_TOO_SOON`).
 // In a new cluster's first ten minutes it may also be 1970-01-01T00:00:00Z, which puts the table in force at once.
+// A table that paycore reads is refused with `INVALID_FIELD` if it would change a value by leaving it out, or if a later
+// version would undo one of its changes.
 func (c *Client) PublishTable(ctx context.Context, request *v1.PublishTableRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/PublishTable", keyed, request, options...)
 }
 
-// WithdrawTable withdraws a published table. Its effective time must still be at least one hour away.
+// WithdrawTable withdraws a published table. Its effective time must still be at least one hour away. If a later version has one
+// of its changes too, withdraw that one first.
 func (c *Client) WithdrawTable(ctx context.Context, request *v1.WithdrawTableRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/WithdrawTable", keyed, request, options...)
 }
@@ -1255,6 +1259,16 @@ func (c *Client) CreateDeviceKey(ctx context.Context, request *v1.CreateDeviceKe
 // RevokeDeviceKey removes a device key. Needs no password.
 func (c *Client) RevokeDeviceKey(ctx context.Context, request *v1.RevokeDeviceKeyRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Wallets/RevokeDeviceKey", keyed, request, options...)
+}
+
+// EnableVerificationMethod lets the tenant attest a one-time code, a face or a fingerprint in place of the password, until the password changes.
+func (c *Client) EnableVerificationMethod(ctx context.Context, request *v1.EnableVerificationMethodRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Wallets/EnableVerificationMethod", keyed, request, options...)
+}
+
+// DisableVerificationMethod disables such a method, and ends the authorizations that it gave. Needs no password.
+func (c *Client) DisableVerificationMethod(ctx context.Context, request *v1.DisableVerificationMethodRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Wallets/DisableVerificationMethod", keyed, request, options...)
 }
 
 // GetProtection lists an account's authorizations, device keys and limits.

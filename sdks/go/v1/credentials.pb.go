@@ -88,9 +88,12 @@ type CreateCustomerSessionRequest struct {
 	// How long it is valid: at most 24 hours. Default: 30 minutes.
 	Ttl *durationpb.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// A name that the customer will recognize, such as the device's. At most 64 bytes.
-	Label         string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
+	// Lets the session choose the payment password of a wallet that has none, and so spend from it. Send it only after
+	// you have verified the customer's identity.
+	CanSetFirstPassword bool `protobuf:"varint,5,opt,name=can_set_first_password,json=canSetFirstPassword,proto3" json:"can_set_first_password,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *CreateCustomerSessionRequest) Reset() {
@@ -149,6 +152,13 @@ func (x *CreateCustomerSessionRequest) GetLabel() string {
 		return x.Label
 	}
 	return ""
+}
+
+func (x *CreateCustomerSessionRequest) GetCanSetFirstPassword() bool {
+	if x != nil {
+		return x.CanSetFirstPassword
+	}
+	return false
 }
 
 // Creates a merchant key.
@@ -238,9 +248,11 @@ type Credential struct {
 	// When it was created, in log time.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// When it expires, in log time. Absent for a key that does not.
-	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
+	// Whether it is a session that may choose the wallet's first payment password.
+	CanSetFirstPassword bool `protobuf:"varint,7,opt,name=can_set_first_password,json=canSetFirstPassword,proto3" json:"can_set_first_password,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Credential) Reset() {
@@ -313,6 +325,13 @@ func (x *Credential) GetExpireTime() *timestamppb.Timestamp {
 		return x.ExpireTime
 	}
 	return nil
+}
+
+func (x *Credential) GetCanSetFirstPassword() bool {
+	if x != nil {
+		return x.CanSetFirstPassword
+	}
+	return false
 }
 
 // A new credential, with its secret.
@@ -536,17 +555,18 @@ var File_paycore_v1_credentials_proto protoreflect.FileDescriptor
 const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\n" +
 	"\x1cpaycore/v1/credentials.proto\x12\n" +
-	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xac\x01\n" +
+	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xe1\x01\n" +
 	"\x1cCreateCustomerSessionRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12+\n" +
 	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n" +
-	"\x05label\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\"\xa8\x01\n" +
+	"\x05label\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\x123\n" +
+	"\x16can_set_first_password\x18\x05 \x01(\bR\x13canSetFirstPassword\"\xa8\x01\n" +
 	"\x18CreateMerchantKeyRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12+\n" +
 	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n" +
-	"\x05label\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\"\x82\x02\n" +
+	"\x05label\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\"\xbf\x02\n" +
 	"\n" +
 	"Credential\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -556,7 +576,8 @@ const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\vcreate_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\b\x01R\n" +
 	"createTime\x12;\n" +
 	"\vexpire_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"expireTime\"\xbf\x01\n" +
+	"expireTime\x12;\n" +
+	"\x16can_set_first_password\x18\a \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\x13canSetFirstPassword\"\xbf\x01\n" +
 	"\x10IssuedCredential\x12>\n" +
 	"\n" +
 	"credential\x18\x01 \x01(\v2\x16.paycore.v1.CredentialB\x06\x8a\xb5\x18\x02\b\x01R\n" +

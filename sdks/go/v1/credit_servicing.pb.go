@@ -29,14 +29,18 @@ type CreditCorrection int32
 const (
 	// Not set.
 	CreditCorrection_CREDIT_CORRECTION_UNSPECIFIED CreditCorrection = 0
-	// Penalties, fees and interest, in that order: unpaid ones, and then paid ones. Without an amount, all unpaid ones.
+	// Penalties, fees and interest, in that order, up to what is unpaid. Without an amount, all unpaid ones.
 	CreditCorrection_CREDIT_CORRECTION_WAIVER CreditCorrection = 1
-	// This much of any debt. Beyond the debt, it returns what the borrower has paid.
+	// This much of any debt, up to what is owed.
 	CreditCorrection_CREDIT_CORRECTION_CREDIT CreditCorrection = 2
 	// All but this much, which gets a bill and bears no more interest. It closes the line.
 	CreditCorrection_CREDIT_CORRECTION_SETTLEMENT CreditCorrection = 3
 	// All debt, with no claim on the borrower, who gets back what was paid towards it. It takes no amount, and closes the line.
 	CreditCorrection_CREDIT_CORRECTION_FRAUD CreditCorrection = 4
+	// A waiver of this much. Beyond the unpaid charges, it returns paid ones to the wallet.
+	CreditCorrection_CREDIT_CORRECTION_WAIVER_INCLUDING_PAID CreditCorrection = 5
+	// A credit of this much. Beyond the debt, it returns what the borrower has paid to the wallet.
+	CreditCorrection_CREDIT_CORRECTION_CREDIT_INCLUDING_PAID CreditCorrection = 6
 )
 
 // Enum value maps for CreditCorrection.
@@ -47,13 +51,17 @@ var (
 		2: "CREDIT_CORRECTION_CREDIT",
 		3: "CREDIT_CORRECTION_SETTLEMENT",
 		4: "CREDIT_CORRECTION_FRAUD",
+		5: "CREDIT_CORRECTION_WAIVER_INCLUDING_PAID",
+		6: "CREDIT_CORRECTION_CREDIT_INCLUDING_PAID",
 	}
 	CreditCorrection_value = map[string]int32{
-		"CREDIT_CORRECTION_UNSPECIFIED": 0,
-		"CREDIT_CORRECTION_WAIVER":      1,
-		"CREDIT_CORRECTION_CREDIT":      2,
-		"CREDIT_CORRECTION_SETTLEMENT":  3,
-		"CREDIT_CORRECTION_FRAUD":       4,
+		"CREDIT_CORRECTION_UNSPECIFIED":           0,
+		"CREDIT_CORRECTION_WAIVER":                1,
+		"CREDIT_CORRECTION_CREDIT":                2,
+		"CREDIT_CORRECTION_SETTLEMENT":            3,
+		"CREDIT_CORRECTION_FRAUD":                 4,
+		"CREDIT_CORRECTION_WAIVER_INCLUDING_PAID": 5,
+		"CREDIT_CORRECTION_CREDIT_INCLUDING_PAID": 6,
 	}
 )
 
@@ -1349,13 +1357,15 @@ const file_paycore_v1_credit_servicing_proto_rawDesc = "" +
 	"\x05query\x18\x02 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\"o\n" +
 	"\x17ListCreditCasesResponse\x12,\n" +
 	"\x05cases\x18\x01 \x03(\v2\x16.paycore.v1.CreditCaseR\x05cases\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*\xb0\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*\x8a\x02\n" +
 	"\x10CreditCorrection\x12!\n" +
 	"\x1dCREDIT_CORRECTION_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18CREDIT_CORRECTION_WAIVER\x10\x01\x12\x1c\n" +
 	"\x18CREDIT_CORRECTION_CREDIT\x10\x02\x12 \n" +
 	"\x1cCREDIT_CORRECTION_SETTLEMENT\x10\x03\x12\x1b\n" +
-	"\x17CREDIT_CORRECTION_FRAUD\x10\x04*\xfa\x02\n" +
+	"\x17CREDIT_CORRECTION_FRAUD\x10\x04\x12+\n" +
+	"'CREDIT_CORRECTION_WAIVER_INCLUDING_PAID\x10\x05\x12+\n" +
+	"'CREDIT_CORRECTION_CREDIT_INCLUDING_PAID\x10\x06*\xfa\x02\n" +
 	"\x12CreditBillPartKind\x12%\n" +
 	"!CREDIT_BILL_PART_KIND_UNSPECIFIED\x10\x00\x12#\n" +
 	"\x1fCREDIT_BILL_PART_KIND_PURCHASES\x10\x01\x12\x1e\n" +

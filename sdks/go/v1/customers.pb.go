@@ -870,8 +870,8 @@ type SetCustomerIdentityRequest struct {
 	// Whether the customer passed face verification. Required for class 3.
 	IsFaceChecked bool `protobuf:"varint,5,opt,name=is_face_checked,json=isFaceChecked,proto3" json:"is_face_checked,omitempty"`
 	// The `owner` that the account was opened with. Setting it permanently pools the limits and the fee-free quota across
-	// that person's accounts in this currency, at most 16. An unkeyed hash of it is stored, so do not use an identity
-	// document number. Empty leaves it unchanged.
+	// that person's accounts in this currency, at most 16. It needs `[passwords]`, because it is stored under a secret.
+	// Empty leaves it unchanged.
 	Owner string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The verified date of birth, as `YYYY-MM-DD`. It holds for all accounts of the owner. Empty leaves it unchanged.
 	BirthDate     string `protobuf:"bytes,7,opt,name=birth_date,json=birthDate,proto3" json:"birth_date,omitempty"`

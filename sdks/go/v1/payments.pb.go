@@ -159,7 +159,7 @@ type OpenAccountRequest struct {
 	// The new account: `accounts/acc_…`. If empty, the id is derived from the tenant and the idempotency key, so a retry
 	// gets the same account. The response's `resource` has the name.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// The caller's identifier for the account holder, at most 255 bytes. Only an unkeyed hash of it is stored.
+	// The caller's identifier for the account holder, at most 255 bytes. Only a protected hash of it is stored.
 	// Accounts with the same owner are co-located, which makes transfers between them fastest, and are one person to
 	// credit and Pay Score. It affects the derived id, so send the same value with
 	// every retry. Cannot be combined with `account`.

@@ -331,6 +331,17 @@ func (x *CreateDeviceKeyRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 func (x *CreateDeviceKeyRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
 // String hides the sensitive fields.
+func (x *EnableVerificationMethodRequest) String() string { return redacted(x) }
+
+// Format prints String for every verb.
+func (x *EnableVerificationMethodRequest) Format(state fmt.State, _ rune) {
+	fmt.Fprint(state, x.String())
+}
+
+// LogValue keeps a structured log from reading the fields.
+func (x *EnableVerificationMethodRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// String hides the sensitive fields.
 func (x *SetEndpointRequest) String() string { return redacted(x) }
 
 // Format prints String for every verb.

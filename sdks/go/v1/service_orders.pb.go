@@ -1511,9 +1511,9 @@ type AuthorizeServiceRequest struct {
 	// The payment password, if the customer has one.
 	Password string `protobuf:"bytes,5,opt,name=password,proto3" json:"password,omitempty"`
 	// The most that the orders of one business day may cost without confirmation. Each such order is then capped at its
-	// risk fund. Default: no limit.
+	// risk fund. Default: `standing_payment_max_minor` of the table `authorizations`, which is ¥1,000 unless published.
 	DayMax *Money `protobuf:"bytes,6,opt,name=day_max,json=dayMax,proto3" json:"day_max,omitempty"`
-	// How long it is valid, up to 3,660 days. Default: until it is withdrawn.
+	// How long it is valid, up to 3,660 days. Default: 365 days.
 	Ttl           *durationpb.Duration `protobuf:"bytes,7,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

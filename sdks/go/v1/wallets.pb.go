@@ -435,7 +435,7 @@ type CreateAuthorizationRequest struct {
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
 	// One payment, or one for each leg of a transfer or row of a payroll. At most 64 can wait in a wallet.
 	Payments []*AuthorizedPayment `protobuf:"bytes,3,rep,name=payments,proto3" json:"payments,omitempty"`
-	// Defaults to the password.
+	// Defaults to the password. A method that the tenant attests must be enabled by the wallet.
 	Method VerificationMethod `protobuf:"varint,4,opt,name=method,proto3,enum=paycore.v1.VerificationMethod" json:"method,omitempty"`
 	// The payment password. Omit it for another method, and in a signed request.
 	Password string `protobuf:"bytes,5,opt,name=password,proto3" json:"password,omitempty"`
@@ -1106,6 +1106,139 @@ func (x *RevokeDeviceKeyRequest) GetName() string {
 	return ""
 }
 
+// Enables a method that the tenant attests.
+type EnableVerificationMethodRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Idempotency key.
+	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// The wallet: `accounts/acc_…`.
+	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	// A one-time code, a face or a fingerprint.
+	Method VerificationMethod `protobuf:"varint,3,opt,name=method,proto3,enum=paycore.v1.VerificationMethod" json:"method,omitempty"`
+	// The payment password.
+	Password      string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EnableVerificationMethodRequest) Reset() {
+	*x = EnableVerificationMethodRequest{}
+	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (*EnableVerificationMethodRequest) ProtoMessage() {}
+
+func (x *EnableVerificationMethodRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EnableVerificationMethodRequest.ProtoReflect.Descriptor instead.
+func (*EnableVerificationMethodRequest) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *EnableVerificationMethodRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *EnableVerificationMethodRequest) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *EnableVerificationMethodRequest) GetMethod() VerificationMethod {
+	if x != nil {
+		return x.Method
+	}
+	return VerificationMethod_VERIFICATION_METHOD_UNSPECIFIED
+}
+
+func (x *EnableVerificationMethodRequest) GetPassword() string {
+	if x != nil {
+		return x.Password
+	}
+	return ""
+}
+
+// Disables a method that the tenant attests.
+type DisableVerificationMethodRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Idempotency key.
+	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// The wallet: `accounts/acc_…`.
+	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	// A one-time code, a face or a fingerprint.
+	Method        VerificationMethod `protobuf:"varint,3,opt,name=method,proto3,enum=paycore.v1.VerificationMethod" json:"method,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DisableVerificationMethodRequest) Reset() {
+	*x = DisableVerificationMethodRequest{}
+	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DisableVerificationMethodRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DisableVerificationMethodRequest) ProtoMessage() {}
+
+func (x *DisableVerificationMethodRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DisableVerificationMethodRequest.ProtoReflect.Descriptor instead.
+func (*DisableVerificationMethodRequest) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *DisableVerificationMethodRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *DisableVerificationMethodRequest) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *DisableVerificationMethodRequest) GetMethod() VerificationMethod {
+	if x != nil {
+		return x.Method
+	}
+	return VerificationMethod_VERIFICATION_METHOD_UNSPECIFIED
+}
+
 // Reads an account's protection.
 type GetProtectionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1117,7 +1250,7 @@ type GetProtectionRequest struct {
 
 func (x *GetProtectionRequest) Reset() {
 	*x = GetProtectionRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1262,7 @@ func (x *GetProtectionRequest) String() string {
 func (*GetProtectionRequest) ProtoMessage() {}
 
 func (x *GetProtectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1275,7 @@ func (x *GetProtectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProtectionRequest.ProtoReflect.Descriptor instead.
 func (*GetProtectionRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{11}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetProtectionRequest) GetAccount() string {
@@ -1164,14 +1297,16 @@ type Protection struct {
 	// The limits that apply.
 	Limits []*WalletLimit `protobuf:"bytes,4,rep,name=limits,proto3" json:"limits,omitempty"`
 	// The device keys, the oldest first.
-	DeviceKeys    []*DeviceKey `protobuf:"bytes,5,rep,name=device_keys,json=deviceKeys,proto3" json:"device_keys,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DeviceKeys []*DeviceKey `protobuf:"bytes,5,rep,name=device_keys,json=deviceKeys,proto3" json:"device_keys,omitempty"`
+	// The methods that the tenant may attest in place of the password.
+	EnabledMethods []VerificationMethod `protobuf:"varint,6,rep,packed,name=enabled_methods,json=enabledMethods,proto3,enum=paycore.v1.VerificationMethod" json:"enabled_methods,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Protection) Reset() {
 	*x = Protection{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1183,7 +1318,7 @@ func (x *Protection) String() string {
 func (*Protection) ProtoMessage() {}
 
 func (x *Protection) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1196,7 +1331,7 @@ func (x *Protection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Protection.ProtoReflect.Descriptor instead.
 func (*Protection) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{12}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Protection) GetIsProtected() bool {
@@ -1234,6 +1369,13 @@ func (x *Protection) GetDeviceKeys() []*DeviceKey {
 	return nil
 }
 
+func (x *Protection) GetEnabledMethods() []VerificationMethod {
+	if x != nil {
+		return x.EnabledMethods
+	}
+	return nil
+}
+
 // One limit in its current period.
 type WalletLimit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1252,7 +1394,7 @@ type WalletLimit struct {
 
 func (x *WalletLimit) Reset() {
 	*x = WalletLimit{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1264,7 +1406,7 @@ func (x *WalletLimit) String() string {
 func (*WalletLimit) ProtoMessage() {}
 
 func (x *WalletLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1277,7 +1419,7 @@ func (x *WalletLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WalletLimit.ProtoReflect.Descriptor instead.
 func (*WalletLimit) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{13}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WalletLimit) GetName() string {
@@ -1324,7 +1466,7 @@ type SetWalletDefaultsRequest struct {
 
 func (x *SetWalletDefaultsRequest) Reset() {
 	*x = SetWalletDefaultsRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1336,7 +1478,7 @@ func (x *SetWalletDefaultsRequest) String() string {
 func (*SetWalletDefaultsRequest) ProtoMessage() {}
 
 func (x *SetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1349,7 +1491,7 @@ func (x *SetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetWalletDefaultsRequest.ProtoReflect.Descriptor instead.
 func (*SetWalletDefaultsRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{14}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetWalletDefaultsRequest) GetIdempotencyKey() string {
@@ -1382,7 +1524,7 @@ type GetWalletDefaultsRequest struct {
 
 func (x *GetWalletDefaultsRequest) Reset() {
 	*x = GetWalletDefaultsRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1536,7 @@ func (x *GetWalletDefaultsRequest) String() string {
 func (*GetWalletDefaultsRequest) ProtoMessage() {}
 
 func (x *GetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1549,7 @@ func (x *GetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetWalletDefaultsRequest.ProtoReflect.Descriptor instead.
 func (*GetWalletDefaultsRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{15}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{17}
 }
 
 // A tenant's defaults for new accounts.
@@ -1423,7 +1565,7 @@ type WalletDefaults struct {
 
 func (x *WalletDefaults) Reset() {
 	*x = WalletDefaults{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1435,7 +1577,7 @@ func (x *WalletDefaults) String() string {
 func (*WalletDefaults) ProtoMessage() {}
 
 func (x *WalletDefaults) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1448,7 +1590,7 @@ func (x *WalletDefaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WalletDefaults.ProtoReflect.Descriptor instead.
 func (*WalletDefaults) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{16}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WalletDefaults) GetIsProtected() bool {
@@ -1547,9 +1689,18 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\breplayed\x18\x06 \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\breplayed\"U\n" +
 	"\x16RevokeDeviceKeyRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"0\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xec\x01\n" +
+	"\x1fEnableVerificationMethodRequest\x12'\n" +
+	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\tR\aaccount\x12`\n" +
+	"\x06method\x18\x03 \x01(\x0e2\x1e.paycore.v1.VerificationMethodB(\x8a\xb5\x18$\b\x01Z\rone_time_codeZ\x04faceZ\vfingerprintR\x06method\x12$\n" +
+	"\bpassword\x18\x04 \x01(\tB\b\x8a\xb5\x18\x04\b\x010\x01R\bpassword\"\xc7\x01\n" +
+	" DisableVerificationMethodRequest\x12'\n" +
+	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\tR\aaccount\x12`\n" +
+	"\x06method\x18\x03 \x01(\x0e2\x1e.paycore.v1.VerificationMethodB(\x8a\xb5\x18$\b\x01Z\rone_time_codeZ\x04faceZ\vfingerprintR\x06method\"0\n" +
 	"\x14GetProtectionRequest\x12\x18\n" +
-	"\aaccount\x18\x01 \x01(\tR\aaccount\"\xbf\x02\n" +
+	"\aaccount\x18\x01 \x01(\tR\aaccount\"\x90\x03\n" +
 	"\n" +
 	"Protection\x12!\n" +
 	"\fis_protected\x18\x01 \x01(\bR\visProtected\x12A\n" +
@@ -1557,7 +1708,8 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\x17standing_authorizations\x18\x03 \x03(\v2!.paycore.v1.StandingAuthorizationR\x16standingAuthorizations\x12/\n" +
 	"\x06limits\x18\x04 \x03(\v2\x17.paycore.v1.WalletLimitR\x06limits\x12>\n" +
 	"\vdevice_keys\x18\x05 \x03(\v2\x15.paycore.v1.DeviceKeyB\x06\x8a\xb5\x18\x02\x10\x01R\n" +
-	"deviceKeys\"\x94\x01\n" +
+	"deviceKeys\x12O\n" +
+	"\x0fenabled_methods\x18\x06 \x03(\x0e2\x1e.paycore.v1.VerificationMethodB\x06\x8a\xb5\x18\x02\x10\x01R\x0eenabledMethods\"\x94\x01\n" +
 	"\vWalletLimit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\x03max\x18\x02 \x01(\v2\x11.paycore.v1.MoneyR\x03max\x12%\n" +
@@ -1594,8 +1746,7 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\x16STANDING_SCOPE_ACCOUNT\x10\x02\x12\x1a\n" +
 	"\x16STANDING_SCOPE_AUTOPAY\x10\x03\x12!\n" +
 	"\x1dSTANDING_SCOPE_REPAYMENT_PLAN\x10\x04\x12\x18\n" +
-	"\x14STANDING_SCOPE_BILLS\x10\x052\xf7\n" +
-	"\n" +
+	"\x14STANDING_SCOPE_BILLS\x10\x052\xc8\r\n" +
 	"\aWallets\x12m\n" +
 	"\rProtectWallet\x12 .paycore.v1.ProtectWalletRequest\x1a\x12.paycore.v1.Posted\"&\x8a\xb5\x18\"\x12 /v1/{account=accounts/*}:protect\x12s\n" +
 	"\x0fUnprotectWallet\x12\".paycore.v1.UnprotectWalletRequest\x1a\x12.paycore.v1.Posted\"(\x8a\xb5\x18$\x12\"/v1/{account=accounts/*}:unprotect\x12\xbb\x01\n" +
@@ -1608,7 +1759,11 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\x0fCreateDeviceKey\x12\".paycore.v1.CreateDeviceKeyRequest\x1a\x15.paycore.v1.DeviceKey\"9\x8a\xb5\x18( \x01\x12$/v1/{account=accounts/*}/device-keys\x92\xb5\x18\t\n" +
 	"\aaccount\x12\x85\x01\n" +
 	"\x0fRevokeDeviceKey\x12\".paycore.v1.RevokeDeviceKeyRequest\x1a\x12.paycore.v1.Posted\":\x8a\xb5\x18,\x12*/v1/{name=accounts/*/device-keys/*}:revoke\x92\xb5\x18\x06\n" +
-	"\x04name\x12\x81\x01\n" +
+	"\x04name\x12\xa4\x01\n" +
+	"\x18EnableVerificationMethod\x12+.paycore.v1.EnableVerificationMethodRequest\x1a\x12.paycore.v1.Posted\"G\x8a\xb5\x186\x124/v1/{account=accounts/*}/verification-methods:enable\x92\xb5\x18\t\n" +
+	"\aaccount\x12\xa7\x01\n" +
+	"\x19DisableVerificationMethod\x12,.paycore.v1.DisableVerificationMethodRequest\x1a\x12.paycore.v1.Posted\"H\x8a\xb5\x187\x125/v1/{account=accounts/*}/verification-methods:disable\x92\xb5\x18\t\n" +
+	"\aaccount\x12\x81\x01\n" +
 	"\rGetProtection\x12 .paycore.v1.GetProtectionRequest\x1a\x16.paycore.v1.Protection\"6\x8a\xb5\x18%\n" +
 	"#/v1/{account=accounts/*}/protection\x92\xb5\x18\t\n" +
 	"\aaccount\x12h\n" +
@@ -1631,7 +1786,7 @@ func file_paycore_v1_wallets_proto_rawDescGZIP() []byte {
 }
 
 var file_paycore_v1_wallets_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_paycore_v1_wallets_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_paycore_v1_wallets_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_paycore_v1_wallets_proto_goTypes = []any{
 	(VerificationMethod)(0),                    // 0: paycore.v1.VerificationMethod
 	(AuthorizedKind)(0),                        // 1: paycore.v1.AuthorizedKind
@@ -1647,70 +1802,79 @@ var file_paycore_v1_wallets_proto_goTypes = []any{
 	(*CreateDeviceKeyRequest)(nil),             // 11: paycore.v1.CreateDeviceKeyRequest
 	(*DeviceKey)(nil),                          // 12: paycore.v1.DeviceKey
 	(*RevokeDeviceKeyRequest)(nil),             // 13: paycore.v1.RevokeDeviceKeyRequest
-	(*GetProtectionRequest)(nil),               // 14: paycore.v1.GetProtectionRequest
-	(*Protection)(nil),                         // 15: paycore.v1.Protection
-	(*WalletLimit)(nil),                        // 16: paycore.v1.WalletLimit
-	(*SetWalletDefaultsRequest)(nil),           // 17: paycore.v1.SetWalletDefaultsRequest
-	(*GetWalletDefaultsRequest)(nil),           // 18: paycore.v1.GetWalletDefaultsRequest
-	(*WalletDefaults)(nil),                     // 19: paycore.v1.WalletDefaults
-	(*Money)(nil),                              // 20: paycore.v1.Money
-	(*InstalmentTerms)(nil),                    // 21: paycore.v1.InstalmentTerms
-	(*durationpb.Duration)(nil),                // 22: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),              // 23: google.protobuf.Timestamp
-	(*Posted)(nil),                             // 24: paycore.v1.Posted
+	(*EnableVerificationMethodRequest)(nil),    // 14: paycore.v1.EnableVerificationMethodRequest
+	(*DisableVerificationMethodRequest)(nil),   // 15: paycore.v1.DisableVerificationMethodRequest
+	(*GetProtectionRequest)(nil),               // 16: paycore.v1.GetProtectionRequest
+	(*Protection)(nil),                         // 17: paycore.v1.Protection
+	(*WalletLimit)(nil),                        // 18: paycore.v1.WalletLimit
+	(*SetWalletDefaultsRequest)(nil),           // 19: paycore.v1.SetWalletDefaultsRequest
+	(*GetWalletDefaultsRequest)(nil),           // 20: paycore.v1.GetWalletDefaultsRequest
+	(*WalletDefaults)(nil),                     // 21: paycore.v1.WalletDefaults
+	(*Money)(nil),                              // 22: paycore.v1.Money
+	(*InstalmentTerms)(nil),                    // 23: paycore.v1.InstalmentTerms
+	(*durationpb.Duration)(nil),                // 24: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),              // 25: google.protobuf.Timestamp
+	(*Posted)(nil),                             // 26: paycore.v1.Posted
 }
 var file_paycore_v1_wallets_proto_depIdxs = []int32{
-	20, // 0: paycore.v1.AuthorizedPayment.amount:type_name -> paycore.v1.Money
+	22, // 0: paycore.v1.AuthorizedPayment.amount:type_name -> paycore.v1.Money
 	1,  // 1: paycore.v1.AuthorizedPayment.kind:type_name -> paycore.v1.AuthorizedKind
-	21, // 2: paycore.v1.AuthorizedPayment.instalments:type_name -> paycore.v1.InstalmentTerms
+	23, // 2: paycore.v1.AuthorizedPayment.instalments:type_name -> paycore.v1.InstalmentTerms
 	5,  // 3: paycore.v1.CreateAuthorizationRequest.payments:type_name -> paycore.v1.AuthorizedPayment
 	0,  // 4: paycore.v1.CreateAuthorizationRequest.method:type_name -> paycore.v1.VerificationMethod
-	22, // 5: paycore.v1.CreateAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
+	24, // 5: paycore.v1.CreateAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
 	5,  // 6: paycore.v1.Authorization.payments:type_name -> paycore.v1.AuthorizedPayment
 	0,  // 7: paycore.v1.Authorization.method:type_name -> paycore.v1.VerificationMethod
-	23, // 8: paycore.v1.Authorization.expire_time:type_name -> google.protobuf.Timestamp
+	25, // 8: paycore.v1.Authorization.expire_time:type_name -> google.protobuf.Timestamp
 	2,  // 9: paycore.v1.CreateStandingAuthorizationRequest.scope:type_name -> paycore.v1.StandingScope
-	20, // 10: paycore.v1.CreateStandingAuthorizationRequest.payment_max:type_name -> paycore.v1.Money
-	20, // 11: paycore.v1.CreateStandingAuthorizationRequest.day_max:type_name -> paycore.v1.Money
-	22, // 12: paycore.v1.CreateStandingAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
+	22, // 10: paycore.v1.CreateStandingAuthorizationRequest.payment_max:type_name -> paycore.v1.Money
+	22, // 11: paycore.v1.CreateStandingAuthorizationRequest.day_max:type_name -> paycore.v1.Money
+	24, // 12: paycore.v1.CreateStandingAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
 	2,  // 13: paycore.v1.StandingAuthorization.scope:type_name -> paycore.v1.StandingScope
-	20, // 14: paycore.v1.StandingAuthorization.payment_max:type_name -> paycore.v1.Money
-	20, // 15: paycore.v1.StandingAuthorization.day_max:type_name -> paycore.v1.Money
-	20, // 16: paycore.v1.StandingAuthorization.day_left:type_name -> paycore.v1.Money
-	23, // 17: paycore.v1.StandingAuthorization.expire_time:type_name -> google.protobuf.Timestamp
-	23, // 18: paycore.v1.DeviceKey.create_time:type_name -> google.protobuf.Timestamp
-	7,  // 19: paycore.v1.Protection.authorizations:type_name -> paycore.v1.Authorization
-	9,  // 20: paycore.v1.Protection.standing_authorizations:type_name -> paycore.v1.StandingAuthorization
-	16, // 21: paycore.v1.Protection.limits:type_name -> paycore.v1.WalletLimit
-	12, // 22: paycore.v1.Protection.device_keys:type_name -> paycore.v1.DeviceKey
-	20, // 23: paycore.v1.WalletLimit.max:type_name -> paycore.v1.Money
-	20, // 24: paycore.v1.WalletLimit.used:type_name -> paycore.v1.Money
-	20, // 25: paycore.v1.WalletLimit.left:type_name -> paycore.v1.Money
-	3,  // 26: paycore.v1.Wallets.ProtectWallet:input_type -> paycore.v1.ProtectWalletRequest
-	4,  // 27: paycore.v1.Wallets.UnprotectWallet:input_type -> paycore.v1.UnprotectWalletRequest
-	6,  // 28: paycore.v1.Wallets.CreateAuthorization:input_type -> paycore.v1.CreateAuthorizationRequest
-	8,  // 29: paycore.v1.Wallets.CreateStandingAuthorization:input_type -> paycore.v1.CreateStandingAuthorizationRequest
-	10, // 30: paycore.v1.Wallets.RevokeAuthorization:input_type -> paycore.v1.RevokeAuthorizationRequest
-	11, // 31: paycore.v1.Wallets.CreateDeviceKey:input_type -> paycore.v1.CreateDeviceKeyRequest
-	13, // 32: paycore.v1.Wallets.RevokeDeviceKey:input_type -> paycore.v1.RevokeDeviceKeyRequest
-	14, // 33: paycore.v1.Wallets.GetProtection:input_type -> paycore.v1.GetProtectionRequest
-	17, // 34: paycore.v1.Wallets.SetWalletDefaults:input_type -> paycore.v1.SetWalletDefaultsRequest
-	18, // 35: paycore.v1.Wallets.GetWalletDefaults:input_type -> paycore.v1.GetWalletDefaultsRequest
-	24, // 36: paycore.v1.Wallets.ProtectWallet:output_type -> paycore.v1.Posted
-	24, // 37: paycore.v1.Wallets.UnprotectWallet:output_type -> paycore.v1.Posted
-	7,  // 38: paycore.v1.Wallets.CreateAuthorization:output_type -> paycore.v1.Authorization
-	9,  // 39: paycore.v1.Wallets.CreateStandingAuthorization:output_type -> paycore.v1.StandingAuthorization
-	24, // 40: paycore.v1.Wallets.RevokeAuthorization:output_type -> paycore.v1.Posted
-	12, // 41: paycore.v1.Wallets.CreateDeviceKey:output_type -> paycore.v1.DeviceKey
-	24, // 42: paycore.v1.Wallets.RevokeDeviceKey:output_type -> paycore.v1.Posted
-	15, // 43: paycore.v1.Wallets.GetProtection:output_type -> paycore.v1.Protection
-	24, // 44: paycore.v1.Wallets.SetWalletDefaults:output_type -> paycore.v1.Posted
-	19, // 45: paycore.v1.Wallets.GetWalletDefaults:output_type -> paycore.v1.WalletDefaults
-	36, // [36:46] is the sub-list for method output_type
-	26, // [26:36] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	22, // 14: paycore.v1.StandingAuthorization.payment_max:type_name -> paycore.v1.Money
+	22, // 15: paycore.v1.StandingAuthorization.day_max:type_name -> paycore.v1.Money
+	22, // 16: paycore.v1.StandingAuthorization.day_left:type_name -> paycore.v1.Money
+	25, // 17: paycore.v1.StandingAuthorization.expire_time:type_name -> google.protobuf.Timestamp
+	25, // 18: paycore.v1.DeviceKey.create_time:type_name -> google.protobuf.Timestamp
+	0,  // 19: paycore.v1.EnableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
+	0,  // 20: paycore.v1.DisableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
+	7,  // 21: paycore.v1.Protection.authorizations:type_name -> paycore.v1.Authorization
+	9,  // 22: paycore.v1.Protection.standing_authorizations:type_name -> paycore.v1.StandingAuthorization
+	18, // 23: paycore.v1.Protection.limits:type_name -> paycore.v1.WalletLimit
+	12, // 24: paycore.v1.Protection.device_keys:type_name -> paycore.v1.DeviceKey
+	0,  // 25: paycore.v1.Protection.enabled_methods:type_name -> paycore.v1.VerificationMethod
+	22, // 26: paycore.v1.WalletLimit.max:type_name -> paycore.v1.Money
+	22, // 27: paycore.v1.WalletLimit.used:type_name -> paycore.v1.Money
+	22, // 28: paycore.v1.WalletLimit.left:type_name -> paycore.v1.Money
+	3,  // 29: paycore.v1.Wallets.ProtectWallet:input_type -> paycore.v1.ProtectWalletRequest
+	4,  // 30: paycore.v1.Wallets.UnprotectWallet:input_type -> paycore.v1.UnprotectWalletRequest
+	6,  // 31: paycore.v1.Wallets.CreateAuthorization:input_type -> paycore.v1.CreateAuthorizationRequest
+	8,  // 32: paycore.v1.Wallets.CreateStandingAuthorization:input_type -> paycore.v1.CreateStandingAuthorizationRequest
+	10, // 33: paycore.v1.Wallets.RevokeAuthorization:input_type -> paycore.v1.RevokeAuthorizationRequest
+	11, // 34: paycore.v1.Wallets.CreateDeviceKey:input_type -> paycore.v1.CreateDeviceKeyRequest
+	13, // 35: paycore.v1.Wallets.RevokeDeviceKey:input_type -> paycore.v1.RevokeDeviceKeyRequest
+	14, // 36: paycore.v1.Wallets.EnableVerificationMethod:input_type -> paycore.v1.EnableVerificationMethodRequest
+	15, // 37: paycore.v1.Wallets.DisableVerificationMethod:input_type -> paycore.v1.DisableVerificationMethodRequest
+	16, // 38: paycore.v1.Wallets.GetProtection:input_type -> paycore.v1.GetProtectionRequest
+	19, // 39: paycore.v1.Wallets.SetWalletDefaults:input_type -> paycore.v1.SetWalletDefaultsRequest
+	20, // 40: paycore.v1.Wallets.GetWalletDefaults:input_type -> paycore.v1.GetWalletDefaultsRequest
+	26, // 41: paycore.v1.Wallets.ProtectWallet:output_type -> paycore.v1.Posted
+	26, // 42: paycore.v1.Wallets.UnprotectWallet:output_type -> paycore.v1.Posted
+	7,  // 43: paycore.v1.Wallets.CreateAuthorization:output_type -> paycore.v1.Authorization
+	9,  // 44: paycore.v1.Wallets.CreateStandingAuthorization:output_type -> paycore.v1.StandingAuthorization
+	26, // 45: paycore.v1.Wallets.RevokeAuthorization:output_type -> paycore.v1.Posted
+	12, // 46: paycore.v1.Wallets.CreateDeviceKey:output_type -> paycore.v1.DeviceKey
+	26, // 47: paycore.v1.Wallets.RevokeDeviceKey:output_type -> paycore.v1.Posted
+	26, // 48: paycore.v1.Wallets.EnableVerificationMethod:output_type -> paycore.v1.Posted
+	26, // 49: paycore.v1.Wallets.DisableVerificationMethod:output_type -> paycore.v1.Posted
+	17, // 50: paycore.v1.Wallets.GetProtection:output_type -> paycore.v1.Protection
+	26, // 51: paycore.v1.Wallets.SetWalletDefaults:output_type -> paycore.v1.Posted
+	21, // 52: paycore.v1.Wallets.GetWalletDefaults:output_type -> paycore.v1.WalletDefaults
+	41, // [41:53] is the sub-list for method output_type
+	29, // [29:41] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_wallets_proto_init() }
@@ -1722,14 +1886,14 @@ func file_paycore_v1_wallets_proto_init() {
 	file_paycore_v1_money_proto_init()
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_resources_proto_init()
-	file_paycore_v1_wallets_proto_msgTypes[14].OneofWrappers = []any{}
+	file_paycore_v1_wallets_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_wallets_proto_rawDesc), len(file_paycore_v1_wallets_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   17,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

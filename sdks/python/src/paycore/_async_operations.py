@@ -236,6 +236,10 @@ class AsyncOperations:
         """Read a daily bill's row count and checksum."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/bills/{date}", "read", [id, date], query=query), options)
 
+    async def disable_verification_method(self, id: str, body: m.DisableVerificationMethod, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Disables such a method, and ends the authorizations that it gave."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/verification-methods:disable", "keyed", [id], body=body), options)
+
     async def dismiss_objection(self, id: str, body: m.DismissObjection | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Dismisses an objection, so that the close goes ahead."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/closure:dismiss", "keyed", [id], body=body or {}), options)
@@ -263,6 +267,10 @@ class AsyncOperations:
     async def draw_credit(self, id: str, credit_line: str, body: m.DrawCredit, **options: Unpack[WriteOptions]) -> m.Posted:
         """Draws cash, or takes a loan."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:draw", "keyed", [id, credit_line], body=body), options)
+
+    async def enable_verification_method(self, id: str, body: m.EnableVerificationMethod, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Lets the tenant attest a one-time code, a face or a fingerprint in place of the password, until the password changes."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/verification-methods:enable", "keyed", [id], body=body), options)
 
     async def erase_wallet(self, id: str, body: m.EraseWallet | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Erases a closed wallet's personal data for good."""

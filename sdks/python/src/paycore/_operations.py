@@ -236,6 +236,10 @@ class Operations:
         """Read a daily bill's row count and checksum."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/bills/{date}", "read", [id, date], query=query), options)
 
+    def disable_verification_method(self, id: str, body: m.DisableVerificationMethod, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Disables such a method, and ends the authorizations that it gave."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/verification-methods:disable", "keyed", [id], body=body), options)
+
     def dismiss_objection(self, id: str, body: m.DismissObjection | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Dismisses an objection, so that the close goes ahead."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/closure:dismiss", "keyed", [id], body=body or {}), options)
@@ -263,6 +267,10 @@ class Operations:
     def draw_credit(self, id: str, credit_line: str, body: m.DrawCredit, **options: Unpack[WriteOptions]) -> m.Posted:
         """Draws cash, or takes a loan."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:draw", "keyed", [id, credit_line], body=body), options)
+
+    def enable_verification_method(self, id: str, body: m.EnableVerificationMethod, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Lets the tenant attest a one-time code, a face or a fingerprint in place of the password, until the password changes."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/verification-methods:enable", "keyed", [id], body=body), options)
 
     def erase_wallet(self, id: str, body: m.EraseWallet | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Erases a closed wallet's personal data for good."""

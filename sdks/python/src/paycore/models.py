@@ -763,6 +763,11 @@ class CreateBillLink(TypedDict):
 class CreateCustomerSession(TypedDict):
     """Creates a customer session."""
 
+    can_set_first_password: NotRequired[bool]
+    """
+    Lets the session choose the payment password of a wallet that has none, and so spend from it. Send it only after
+    you have verified the customer's identity.
+    """
     label: NotRequired[str]
     """A name that the customer will recognize, such as the device's. At most 64 bytes."""
     ttl_ms: NotRequired[int]
@@ -1023,16 +1028,24 @@ What a case records.
 
 
 CreditCorrection: TypeAlias = Literal[
-    "unspecified", "waiver", "credit", "settlement", "fraud"
+    "unspecified",
+    "waiver",
+    "credit",
+    "settlement",
+    "fraud",
+    "waiver_including_paid",
+    "credit_including_paid",
 ]
 """
 What the lender gives up, and what `amount` means for it.
 
 - `unspecified`: Not set.
-- `waiver`: Penalties, fees and interest, in that order: unpaid ones, and then paid ones. Without an amount, all unpaid ones.
-- `credit`: This much of any debt. Beyond the debt, it returns what the borrower has paid.
+- `waiver`: Penalties, fees and interest, in that order, up to what is unpaid. Without an amount, all unpaid ones.
+- `credit`: This much of any debt, up to what is owed.
 - `settlement`: All but this much, which gets a bill and bears no more interest. It closes the line.
 - `fraud`: All debt, with no claim on the borrower, who gets back what was paid towards it. It takes no amount, and closes the line.
+- `waiver_including_paid`: A waiver of this much. Beyond the unpaid charges, it returns paid ones to the wallet.
+- `credit_including_paid`: A credit of this much. Beyond the debt, it returns what the borrower has paid to the wallet.
 """
 
 
@@ -2228,7 +2241,7 @@ class ListRefundsQuery(TypedDict):
 
 class ListRepaymentsQuery(TypedDict):
     card: NotRequired[str]
-    """Only repayments from or to this bound card, `card_…`. Empty for all."""
+    """Only repayments from or to this bound card, `card_…`."""
     cursor: NotRequired[str]
     """Only repayments created after this event, `evt_…`. Empty to start from the oldest."""
     limit: NotRequired[int]
@@ -4495,12 +4508,12 @@ class AuthorizeService(TypedDict):
     day_max: NotRequired[Money]
     """
     The most that the orders of one business day may cost without confirmation. Each such order is then capped at its
-    risk fund. Default: no limit.
+    risk fund. Default: `standing_payment_max_minor` of the table `authorizations`, which is ¥1,000 unless published.
     """
     password: NotRequired[str]
     """The payment password, if the customer has one."""
     ttl_ms: NotRequired[int]
-    """How long it is valid, up to 3,660 days. Default: until it is withdrawn."""
+    """How long it is valid, up to 3,660 days. Default: 365 days."""
 
 
 class AuthorizedPayment(TypedDict):
@@ -4816,7 +4829,7 @@ class CreateAuthorization(TypedDict):
     """Authorizes payments."""
 
     method: NotRequired[VerificationMethod]
-    """Defaults to the password."""
+    """Defaults to the password. A method that the tenant attests must be enabled by the wallet."""
     password: NotRequired[str]
     """The payment password. Omit it for another method, and in a signed request."""
     payments: list[AuthorizedPayment]
@@ -4989,6 +5002,8 @@ class Credential(TypedDict):
 
     account: str
     """The account that it is bound to."""
+    can_set_first_password: NotRequired[bool]
+    """Whether it is a session that may choose the wallet's first payment password."""
     create_time: str
     """When it was created, in log time."""
     expire_time: NotRequired[str]
@@ -5358,6 +5373,13 @@ class DirectedShare(TypedDict):
     """The amount: 1 to 20,000 minor units of the envelope's currency."""
 
 
+class DisableVerificationMethod(TypedDict):
+    """Disables a method that the tenant attests."""
+
+    method: VerificationMethod
+    """A one-time code, a face or a fingerprint."""
+
+
 class DisputeCreditPurchase(TypedDict):
     """Disputes a purchase, once and within 180 days."""
 
@@ -5376,6 +5398,15 @@ class DrawCredit(TypedDict):
     """A bound card to pay it to. Defaults to the wallet."""
     instalments: NotRequired[InstalmentTerms]
     """Set for a loan in instalments."""
+
+
+class EnableVerificationMethod(TypedDict):
+    """Enables a method that the tenant attests."""
+
+    method: VerificationMethod
+    """A one-time code, a face or a fingerprint."""
+    password: str
+    """The payment password."""
 
 
 class Endpoint(TypedDict):
@@ -7052,6 +7083,8 @@ class Protection(TypedDict):
     """The bound authorizations that can still be used, the oldest first."""
     device_keys: NotRequired[list[DeviceKey]]
     """The device keys, the oldest first."""
+    enabled_methods: NotRequired[list[VerificationMethod]]
+    """The methods that the tenant may attest in place of the password."""
     is_protected: bool
     """Whether it is a protected wallet."""
     limits: list[WalletLimit]

@@ -287,6 +287,11 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/bills/{date}", safety: "read", ids: [id, date], query }, options);
   }
 
+  /** Disables such a method, and ends the authorizations that it gave. */
+  disableVerificationMethod(id: string, body: Input<Schemas["DisableVerificationMethod"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/verification-methods:disable", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Dismisses an objection, so that the close goes ahead. */
   dismissObjection(id: string, body: Input<Schemas["DismissObjection"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/closure:dismiss", safety: "keyed", ids: [id], body }, options);
@@ -320,6 +325,11 @@ export class Operations {
   /** Draws cash, or takes a loan. */
   drawCredit(id: string, creditLine: string, body: Input<Schemas["DrawCredit"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:draw", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
+  /** Lets the tenant attest a one-time code, a face or a fingerprint in place of the password, until the password changes. */
+  enableVerificationMethod(id: string, body: Input<Schemas["EnableVerificationMethod"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/verification-methods:enable", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Erases a closed wallet's personal data for good. */

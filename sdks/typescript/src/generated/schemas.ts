@@ -336,12 +336,12 @@ export interface Schemas {
     authorization_code?: string;
     /**
      * The most that the orders of one business day may cost without confirmation. Each such order is then capped at its
-     *   risk fund. Default: no limit.
+     *   risk fund. Default: `standing_payment_max_minor` of the table `authorizations`, which is ¥1,000 unless published.
      */
     day_max?: Schemas["Money"];
     /** The payment password, if the customer has one. */
     password?: string;
-    /** How long it is valid, up to 3,660 days. Default: until it is withdrawn. */
+    /** How long it is valid, up to 3,660 days. Default: 365 days. */
     ttl_ms?: bigint;
   };
   /**
@@ -1161,7 +1161,7 @@ export interface Schemas {
   };
   /** Authorizes payments. */
   CreateAuthorization: {
-    /** Defaults to the password. */
+    /** Defaults to the password. A method that the tenant attests must be enabled by the wallet. */
     method?: Schemas["VerificationMethod"];
     /** The payment password. Omit it for another method, and in a signed request. */
     password?: string;
@@ -1210,6 +1210,11 @@ export interface Schemas {
   };
   /** Creates a customer session. */
   CreateCustomerSession: {
+    /**
+     * Lets the session choose the payment password of a wallet that has none, and so spend from it. Send it only after
+     *   you have verified the customer's identity.
+     */
+    can_set_first_password?: boolean;
     /** A name that the customer will recognize, such as the device's. At most 64 bytes. */
     label?: string;
     /** How long it is valid: at most 24 hours. Default: 30 minutes. */
@@ -1413,6 +1418,8 @@ export interface Schemas {
   Credential: {
     /** The account that it is bound to. */
     account: string;
+    /** Whether it is a session that may choose the wallet's first payment password. */
+    can_set_first_password?: boolean;
     /** When it was created, in log time. */
     create_time: string;
     /** When it expires, in log time. Absent for a key that does not. */
@@ -1674,12 +1681,14 @@ export interface Schemas {
    * What the lender gives up, and what `amount` means for it.
    *
    *   - `unspecified`: Not set.
-   *   - `waiver`: Penalties, fees and interest, in that order: unpaid ones, and then paid ones. Without an amount, all unpaid ones.
-   *   - `credit`: This much of any debt. Beyond the debt, it returns what the borrower has paid.
+   *   - `waiver`: Penalties, fees and interest, in that order, up to what is unpaid. Without an amount, all unpaid ones.
+   *   - `credit`: This much of any debt, up to what is owed.
    *   - `settlement`: All but this much, which gets a bill and bears no more interest. It closes the line.
    *   - `fraud`: All debt, with no claim on the borrower, who gets back what was paid towards it. It takes no amount, and closes the line.
+   *   - `waiver_including_paid`: A waiver of this much. Beyond the unpaid charges, it returns paid ones to the wallet.
+   *   - `credit_including_paid`: A credit of this much. Beyond the debt, it returns what the borrower has paid to the wallet.
    */
-  CreditCorrection: "unspecified" | "waiver" | "credit" | "settlement" | "fraud";
+  CreditCorrection: "unspecified" | "waiver" | "credit" | "settlement" | "fraud" | "waiver_including_paid" | "credit_including_paid";
   /** The part of a debt that bears one rate. */
   CreditDebt: {
     /** What pays it off today. */
@@ -2186,6 +2195,11 @@ export interface Schemas {
     /** The node ids of the voters. */
     voters: bigint[];
   };
+  /** Disables a method that the tenant attests. */
+  DisableVerificationMethod: {
+    /** A one-time code, a face or a fingerprint. */
+    method: Schemas["VerificationMethod"];
+  };
   /** Dismisses an objection. */
   DismissObjection: Record<string, never>;
   /** Disputes a purchase, once and within 180 days. */
@@ -2229,6 +2243,13 @@ export interface Schemas {
     card?: string;
     /** Set for a loan in instalments. */
     instalments?: Schemas["InstalmentTerms"];
+  };
+  /** Enables a method that the tenant attests. */
+  EnableVerificationMethod: {
+    /** A one-time code, a face or a fingerprint. */
+    method: Schemas["VerificationMethod"];
+    /** The payment password. */
+    password: string;
   };
   /** An `EventData` object as JSON, encrypted with AES-256-GCM. */
   EncryptedEventData: {
@@ -3512,7 +3533,7 @@ export interface Schemas {
     next_cursor: string | null;
   };
   ListRepaymentsQuery: {
-    /** Only repayments from or to this bound card, `card_…`. Empty for all. */
+    /** Only repayments from or to this bound card, `card_…`. */
     card?: string;
     /** Only repayments created after this event, `evt_…`. Empty to start from the oldest. */
     cursor?: string;
@@ -4417,6 +4438,8 @@ export interface Schemas {
     authorizations: Schemas["Authorization"][];
     /** The device keys, the oldest first. */
     device_keys?: Schemas["DeviceKey"][];
+    /** The methods that the tenant may attest in place of the password. */
+    enabled_methods?: Schemas["VerificationMethod"][];
     /** Whether it is a protected wallet. */
     is_protected: boolean;
     /** The limits that apply. */
@@ -5477,8 +5500,8 @@ export interface Schemas {
     is_name_checked?: boolean;
     /**
      * The `owner` that the account was opened with. Setting it permanently pools the limits and the fee-free quota across
-     *   that person's accounts in this currency, at most 16. An unkeyed hash of it is stored, so do not use an identity
-     *   document number. Empty leaves it unchanged.
+     *   that person's accounts in this currency, at most 16. It needs `[passwords]`, because it is stored under a secret.
+     *   Empty leaves it unchanged.
      */
     owner?: string;
   };
