@@ -12,7 +12,7 @@ use futures::{FutureExt, StreamExt};
 use gateway::simulated::Edge;
 use gateway::{Api, Dial, GatewayConfig, Limits, Options, Passwords, Setup, Topology, Wire};
 use ledger::batch::{get_record, records};
-use ledger::{AccountKind, Command, Request};
+use ledger::{AccountKind, Command, Operation, Request};
 use products::Rate;
 use runtime::Instant;
 use runtime::simulated::{self, Life};
@@ -360,8 +360,12 @@ async fn record_requests(
         for record in records(&frame.records) {
             let request = record.and_then(|record| get_record(record, 0));
             let mut request = request.expect("a gateway writes valid records");
-            // The oracle knows a signed request without its signature.
-            request.attach(|it| it.signature = None);
+            // The oracle knows a request without its signature, and a payment without the key of its credit line.
+            let is_action = request.command.operation() == Operation::Act;
+            request.attach(|it| {
+                it.signature = None;
+                it.other_key.take_if(|key| is_action && key.operation == Operation::Act);
+            });
             if let Command::Make { order, .. } | Command::Act { order, .. } = request.command.bare()
                 && matches!(order.kind(), Some(AccountKind::Charge | AccountKind::Customer))
             {
