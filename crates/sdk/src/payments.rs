@@ -64,7 +64,7 @@ pub struct PaymentCode {
     pub expires_at: Time,
 }
 
-/// Omits the code, because it pays whoever has it.
+/// Omits the code, because any merchant that has it can collect with it.
 impl std::fmt::Debug for PaymentCode {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("PaymentCode").field("expires_at", &self.expires_at).finish_non_exhaustive()

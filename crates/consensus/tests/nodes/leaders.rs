@@ -68,13 +68,13 @@ async fn leaders_spread_after_a_failure_unless_they_are_pinned() {
 fn slow_ground(config: &NodeConfig, slow_syncs: Arc<AtomicU32>) -> Ground {
     let disk = RealDisk::new(config.data_dir.join("log")).unwrap();
     let (wal, recovered) = Wal::open(disk, config.log, [1; 16]).unwrap();
-    let linger = move |_| {
+    let delay = move |_| {
         if slow_syncs.load(Ordering::Relaxed) > 0 {
             std::thread::sleep(SLOW_SYNC);
             slow_syncs.fetch_sub(1, Ordering::Relaxed);
         }
     };
-    let options = WriterOptions { on_commit: Some(Box::new(linger)), ..WriterOptions::default() };
+    let options = WriterOptions { on_commit: Some(Box::new(delay)), ..WriterOptions::default() };
     Ground {
         log: LogWriter::start(wal, options),
         is_new_log: recovered.is_new,
