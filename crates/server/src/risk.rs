@@ -6,6 +6,8 @@
 //! One payment may make the engine fail or stall a whole request. So if a shared request fails, or is not answered within half of
 //! the timeout, each of its calls is also sent alone, and takes the first answer.
 
+mod answer;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,8 +21,7 @@ use gateway::{Payment, RiskEngine, TenantPool, Verdict};
 use ledger::TenantId;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Url};
-use serde::de::IgnoredAny;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -47,18 +48,6 @@ const RESPONSE_BYTES_MAX: usize = 1 << 20;
 #[derive(Debug, Serialize)]
 struct Question<'a> {
     payments: Vec<&'a Payment>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Answer {
-    verdicts: Vec<EngineAnswer>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(untagged)]
-enum EngineAnswer {
-    Verdict(Verdict),
-    Unknown(IgnoredAny),
 }
 
 #[derive(Debug)]
@@ -237,19 +226,14 @@ impl Http {
         let asked = self.client.post(self.url.clone()).header(CONTENT_TYPE, "application/json");
         let response = asked.body(question).send().await.and_then(|it| it.error_for_status());
         let body = read_body(response.map_err(cause)?, RESPONSE_BYTES_MAX).await?;
-        let Answer { verdicts } = serde_json::from_slice(&body)?;
+        let verdicts = answer::verdicts(&body)?;
         ensure!(verdicts.len() == count, "{} verdicts on {count} payments", verdicts.len());
-        let unknown =
-            verdicts.iter().filter(|said| matches!(said, EngineAnswer::Unknown(_))).count();
+        let unknown = verdicts.iter().filter(|said| said.is_none()).count();
         if unknown > 0 {
             let (why, otherwise) = ("an unknown verdict", self.otherwise);
             tracing::warn!(why, payments = unknown, ?otherwise, "no verdict from the risk engine");
         }
-        let verdict = |said| match said {
-            EngineAnswer::Verdict(verdict) => verdict,
-            EngineAnswer::Unknown(IgnoredAny) => self.otherwise,
-        };
-        Ok(verdicts.into_iter().map(verdict).collect())
+        Ok(verdicts.into_iter().map(|said| said.unwrap_or(self.otherwise)).collect())
     }
 }
 
