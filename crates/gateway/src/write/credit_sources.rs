@@ -10,6 +10,8 @@
 //! The first two name each other's key, which the ledger checks in the same step. A request can name only one key, so a further
 //! source [fences](super::rival_keys) all before it. All sources read the further ones after them, where an earlier release may have
 //! paid without a fence.
+//!
+//! A plain transfer pays from the wallet too. It checks nothing, so that it stays fast, and a purchase with credit fences its key.
 
 use std::collections::BTreeSet;
 
@@ -26,6 +28,7 @@ use wire::convert::{self, Intent};
 
 use super::call::Caller;
 use super::error::{Halt, WriteError};
+use super::other_scope::{payer, scopes};
 use super::pipeline::Writer;
 use super::rival_keys::{AT_ONCE, Fence, Rival};
 
@@ -91,17 +94,45 @@ impl Writer {
             let mut parts = sources.split(|key| *key == own);
             (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
         };
-        if (before.is_empty() && after.is_empty()) || caller.can_only_replay() {
+        let [transfer, wallet] = scopes(&intent.request, payer(intent));
+        let is_purchase = *first == wallet && own != wallet;
+        if (before.is_empty() && after.is_empty() && !is_purchase) || caller.can_only_replay() {
             return Ok(());
         }
         let fenced = before.iter().map(|key| Rival { key: *key, fence: Some(Fence::OtherSource) });
         let rivals: Vec<_> =
             fenced.chain(after.iter().map(|key| Rival { key: *key, fence: None })).collect();
         // Boxed, so that other payments do not carry its state.
-        match Box::pin(self.used_rival(own, &rivals, caller.deadline)).await? {
-            Some(_) => Err(Rejection::KeyReused.into()),
-            None => Ok(()),
+        Box::pin(async {
+            let deadline = caller.deadline;
+            let is_used = self.used_rival(own, &rivals, deadline).await?.is_some()
+                || (is_purchase
+                    && self.has_transferred(transfer, deadline).await?
+                    && !self.reads.is_known(&own, deadline).await?);
+            if is_used { Err(Rejection::KeyReused.into()) } else { Ok(()) }
+        })
+        .await
+    }
+
+    /// Whether a transfer has paid under its key, or may yet. If not, none ever will.
+    async fn has_transferred(
+        &self,
+        transfer: ScopedKey,
+        deadline: Instant,
+    ) -> Result<bool, WriteError> {
+        // If a credential was rejected under the key, another caller may pay under the spare.
+        for key in [transfer, transfer.spare(None)] {
+            if !self.is_used(Rival { key, fence: Some(Fence::OtherSource) }, deadline).await? {
+                return Ok(false);
+            }
+            let outcome =
+                self.reads.kept_reply(&key, deadline).await?.answer().map(|it| it.outcome);
+            // `SameAccount` is the fence of a moved alias, whose new account may have paid.
+            if !matches!(outcome, Some(Err(why)) if why != Rejection::SameAccount) {
+                return Ok(true);
+            }
         }
+        Ok(false)
     }
 
     /// Like [`Self::guard_sources`], for the requests of a batch.

@@ -70,7 +70,11 @@ impl Writer {
         Ok(used)
     }
 
-    async fn is_used(&self, rival: Rival, deadline: Instant) -> Result<bool, WriteError> {
+    pub(super) async fn is_used(
+        &self,
+        rival: Rival,
+        deadline: Instant,
+    ) -> Result<bool, WriteError> {
         let Some(fence) = rival.fence.and_then(|it| it.request(rival.key)) else {
             return Ok(self.reads.is_known(&rival.key, deadline).await?);
         };

@@ -69,7 +69,9 @@ fn check_credit(site: &Site, scene: &mut Scene, phase: Phase) {
     let line = |product: &str| format!("name:'$a/credit-lines/{product}' amount ¥100");
     let buy = |product: &str| format!("PayWithCredit {} payee:'$m'", line(product));
     let pay = |amount: u32| format!("Pay payer_account:'$a' payee:'$m' amount ¥{amount}");
-    let mut pairs = vec![[pay(100), buy("pay-later")]];
+    let transfer =
+        |amount: u32| format!("Transfer debit_account:'$a' credit_account:'$m' amount ¥{amount}");
+    let mut pairs = vec![[pay(100), buy("pay-later")], [transfer(100), buy("pay-later")]];
     for product in &products[1..] {
         pairs.push(["pay-later", *product].map(|it| format!("DrawCredit {}", line(it))));
     }
@@ -86,10 +88,13 @@ fn check_credit(site: &Site, scene: &mut Scene, phase: Phase) {
             assert_eq!(send(&pair[1 - first], &key).code(), "KEY_REUSED", "{phase:?}: {pair:?}");
         }
     }
-    assert!(send(&pay(1_000_000), "fallback").error.is_some());
-    for is_replayed in [false, true] {
-        let bought = send(&buy("pay-later"), "fallback");
-        assert_eq!((bought.error, bought.is_replayed), (None, is_replayed), "{phase:?}");
+    for (too_much, key) in [(pay(1_000_000), "after-pay"), (transfer(1_000_000), "after-transfer")]
+    {
+        assert!(send(&too_much, key).error.is_some());
+        for is_replayed in [false, true] {
+            let bought = send(&buy("pay-later"), key);
+            assert_eq!((bought.error, bought.is_replayed), (None, is_replayed), "{phase:?}");
+        }
     }
 }
 
