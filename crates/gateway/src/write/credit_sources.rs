@@ -57,6 +57,13 @@ pub(super) fn sources(intent: &Intent, directory: &Directory) -> Vec<ScopedKey> 
     orders.into_iter().map(|order| ScopedKey { subject: order.to_u128(), ..own }).collect()
 }
 
+/// For a purchase with credit, its key as a transfer from the borrower's wallet.
+pub(super) fn rival_transfer(intent: &Intent, sources: &[ScopedKey]) -> Option<ScopedKey> {
+    let first = sources.first()?;
+    let [transfer, wallet] = scopes(&intent.request, payer(intent));
+    (*first == wallet && intent.request.scoped_key() != wallet).then_some(transfer)
+}
+
 enum Use {
     Payment,
     Draw,
@@ -94,9 +101,9 @@ impl Writer {
             let mut parts = sources.split(|key| *key == own);
             (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
         };
-        let [transfer, wallet] = scopes(&intent.request, payer(intent));
-        let is_purchase = *first == wallet && own != wallet;
-        if (before.is_empty() && after.is_empty() && !is_purchase) || caller.can_only_replay() {
+        let transfer = rival_transfer(intent, &sources);
+        if (before.is_empty() && after.is_empty() && transfer.is_none()) || caller.can_only_replay()
+        {
             return Ok(());
         }
         let fenced = before.iter().map(|key| Rival { key: *key, fence: Some(Fence::OtherSource) });
@@ -105,10 +112,11 @@ impl Writer {
         // Boxed, so that other payments do not carry its state.
         Box::pin(async {
             let deadline = caller.deadline;
-            let is_used = self.used_rival(own, &rivals, deadline).await?.is_some()
-                || (is_purchase
-                    && self.has_transferred(transfer, deadline).await?
-                    && !self.reads.is_known(&own, deadline).await?);
+            let mut is_used = self.used_rival(own, &rivals, deadline).await?.is_some();
+            if let Some(transfer) = transfer.filter(|_| !is_used) {
+                is_used = self.has_transferred(transfer, deadline).await?
+                    && !self.reads.is_known(&own, deadline).await?;
+            }
             if is_used { Err(Rejection::KeyReused.into()) } else { Ok(()) }
         })
         .await

@@ -13,7 +13,7 @@ use products::credit::order::line_ids;
 use wire::convert::{self, FormerAccounts, Intent, Refusal, TenantContext};
 
 use super::call::{Caller, Sender};
-use super::credit_sources::sources;
+use super::credit_sources::{rival_transfer, sources};
 use super::error::{Halt, WriteError};
 use super::pipeline::Writer;
 use super::rival_keys::{AT_ONCE, Fence, Rival};
@@ -52,7 +52,9 @@ impl FormerSubjects {
         let legs = if own.operation == Operation::Transfer { intent.legs() } else { &[] };
         let payers = legs.iter().map(|leg| ScopedKey { subject: leg.debit.to_u128(), ..own });
         let other_scope = command.attachments().and_then(|it| it.other_key);
-        let others = sources(intent, directory).into_iter().chain(other_scope);
+        let sources = sources(intent, directory);
+        let transfer = rival_transfer(intent, &sources);
+        let others = sources.into_iter().chain(transfer).chain(other_scope);
         let scopes: BTreeSet<_> = payers.clone().chain(others).chain([own]).collect();
         let former: BTreeSet<_> = scopes.iter().flat_map(|key| self.keys(*key)).collect();
         if former.is_empty() {
