@@ -3,12 +3,22 @@
 use std::future::poll_fn;
 use std::path::PathBuf;
 use std::pin::pin;
+use std::sync::Arc;
 
 use crate::config::{Flag, Layers, Problem, Settings};
 use crate::context::{self, Aliases, Contexts};
 use crate::exit::Failure;
 use crate::options::{Connection, Global};
 use crate::output::{Color, Format, Screen, Streams};
+use crate::unanswered::Unanswered;
+
+/// What a command line asks for.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Typed {
+    /// The command's names and arguments, in a fixed order.
+    pub words: Vec<String>,
+    pub idempotency_key: Option<String>,
+}
 
 #[derive(Clone, Debug)]
 pub struct Invocation {
@@ -18,6 +28,7 @@ pub struct Invocation {
     pub layers: Layers,
     /// The connection flags as typed, for a command that takes `--tenant` or `--reason` as an argument.
     pub connection: Connection,
+    pub unanswered: Arc<Unanswered>,
     /// The value of `--context`.
     context: Option<String>,
 }
@@ -29,8 +40,15 @@ impl Invocation {
         global: &Global,
         connection: Connection,
         flags: Option<Vec<Flag>>,
+        typed: Typed,
     ) -> Result<Self, Failure> {
-        let layers = layers(global, flags)?;
+        // Without a home directory there is no context file. That is an error only when aliases are
+        // used.
+        let file = match flags {
+            Some(_) => named_context(global.context.as_deref())?.or_else(|| context::path().ok()),
+            None => None,
+        };
+        let layers = layers(global, file.clone(), flags)?;
         let settings = layers.settings().map_err(|wrong| Failure::of_problems(&wrong))?;
         let screen = Screen::new(
             settings.output.format,
@@ -38,7 +56,16 @@ impl Invocation {
             global.quiet,
             Streams::of_process(),
         );
-        Ok(Self { screen, settings, layers, connection, context: global.context.clone() })
+        // Not the endpoint: a rerun after a gateway's failure often names another gateway.
+        let asked = serde_json::json!([
+            file.map(|file| file.display().to_string()),
+            settings.client.tenant,
+            typed.words
+        ]);
+        let digest = xxhash_rust::xxh3::xxh3_64(asked.to_string().as_bytes());
+        let unanswered = Arc::new(Unanswered::new(digest, typed.idempotency_key));
+        let context = global.context.clone();
+        Ok(Self { screen, settings, layers, connection, unanswered, context })
     }
 
     pub fn aliases(&self) -> Result<Aliases, Failure> {
@@ -92,14 +119,12 @@ fn named_context(flag: Option<&str>) -> Result<Option<PathBuf>, Failure> {
     Contexts::selected(flag)?.map(|name| Contexts::of_user()?.find(&name)).transpose()
 }
 
-fn layers(global: &Global, flags: Option<Vec<Flag>>) -> Result<Layers, Failure> {
-    // Without a home directory there is no context file. That is an error only when aliases are
-    // used.
-    let path = match flags {
-        Some(_) => named_context(global.context.as_deref())?.or_else(|| context::path().ok()),
-        None => None,
-    };
-    let context = path.map(Aliases::open).transpose()?;
+fn layers(
+    global: &Global,
+    context: Option<PathBuf>,
+    flags: Option<Vec<Flag>>,
+) -> Result<Layers, Failure> {
+    let context = context.map(Aliases::open).transpose()?;
     let named = context.as_ref().map(|context| (context.path(), context.settings()));
     let flags = global.flags().into_iter().chain(flags.unwrap_or_default()).collect();
     Layers::gather(global.config.as_deref(), named, flags)

@@ -23,6 +23,8 @@ pub mod signals;
 pub mod stamp;
 pub mod text;
 mod time;
+mod unanswered;
 
-pub use invocation::{Invocation, bare_screen, block_on};
+pub use invocation::{Invocation, Typed, bare_screen, block_on};
 pub use time::system_time;
+pub use unanswered::Unanswered;

@@ -66,7 +66,8 @@ pub struct Credentials {
 /// Flags of a request that changes something.
 #[derive(Clone, Debug, Args)]
 pub struct KeyArg {
-    /// Key that makes the request safe to retry [default: a new key, which is printed]
+    /// Key that makes the request safe to retry [default: a new key, which is printed. After a run without an answer, the
+    /// same command needs this flag]
     #[arg(long, value_name = "KEY")]
     pub idempotency_key: Option<String>,
     /// Proof of the payer's identity, for the risk engine after RISK_CHALLENGED

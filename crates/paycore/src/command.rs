@@ -2,6 +2,7 @@
 
 mod connection;
 pub(crate) mod groups;
+mod typed;
 
 use std::process::ExitCode;
 use std::sync::LazyLock;
@@ -12,7 +13,7 @@ use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
 use app::config::Flag;
 use app::exit::{Failure, USAGE};
 use app::options::{Connection, Global};
-use app::{Invocation, bare_screen};
+use app::{Invocation, Typed, bare_screen};
 use cli::commands::{
     account, alias, asset, audit, balance, bank_account, bill, card, charge, clock, closure,
     cluster, code, config, credential, credit, directory, envelope, event, export, feed,
@@ -40,6 +41,8 @@ pub(crate) struct Cli {
     command: Command,
     #[arg(skip)]
     connections: Vec<Connection>,
+    #[arg(skip)]
+    typed: Typed,
 }
 
 /// What can be asked for.
@@ -140,14 +143,16 @@ pub(crate) fn main() -> ExitCode {
     };
     let flags = cli.command.flags(&cli.connections);
     let connection = cli.connections.last().cloned().unwrap_or_default();
-    let invocation = match Invocation::gather(&cli.global, connection, flags) {
+    let invocation = match Invocation::gather(&cli.global, connection, flags, cli.typed) {
         Ok(invocation) => invocation,
         Err(failure) => {
             bare_screen(&cli.global).fail(&failure);
             return ExitCode::from(failure.exit());
         }
     };
-    match dispatch(&cli.command, &invocation) {
+    let result = dispatch(&cli.command, &invocation);
+    invocation.unanswered.end(result.as_ref().err());
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if !failure.message().is_empty() {
@@ -247,7 +252,7 @@ fn parse(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Cli, clap
     let mut root = groups::with_grouped_help(Cli::command()).color(color);
     let matches = root.try_get_matches_from_mut(args)?;
     let connections = connection::read_flags(&root, &matches)?;
-    Ok(Cli { connections, ..Cli::from_arg_matches(&matches)? })
+    Ok(Cli { connections, typed: typed::read(&root, &matches), ..Cli::from_arg_matches(&matches)? })
 }
 
 /// Prints clap's output. Help and version exit with success, and anything else is a usage error.

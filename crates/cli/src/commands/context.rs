@@ -65,6 +65,10 @@ impl<'a> CliContext<'a> {
         &self.invocation.screen
     }
 
+    pub(super) const fn timeout(&self) -> Duration {
+        self.invocation.settings.client.timeout()
+    }
+
     /// The credential flags as typed. Settings do not fill them in.
     pub(super) const fn credentials(&self) -> &Credentials {
         &self.invocation.connection.credentials
@@ -196,9 +200,7 @@ impl<'a> CliContext<'a> {
         currency: Option<Currency>,
         send: impl AsyncFnOnce(&Client) -> Result<Posted, client::Error>,
     ) -> Result<Sent, Failure> {
-        if key.idempotency_key.is_none() && !self.screen().progress_is_live() {
-            self.screen().say(format_args!("idempotency key {made}"));
-        }
+        self.remember(key, &made)?;
         let sending = async {
             let client = self.resolver.declare(self.connect().await?);
             let client = match &key.proof {
@@ -217,7 +219,22 @@ impl<'a> CliContext<'a> {
             )),
         };
         let (posted, elapsed, client) = sent.map_err(|failure| failure.with_key(&made))?;
+        self.invocation.unanswered.posted();
         Ok(Sent { posted, key: made, elapsed, client })
+    }
+
+    /// Records and announces the key `made`, unless the user gave it.
+    ///
+    /// # Errors
+    /// If an earlier run of this command ended without an answer.
+    pub(super) fn remember(&self, key: &KeyArg, made: &str) -> Result<(), Failure> {
+        if key.idempotency_key.is_none() {
+            self.invocation.unanswered.begin(made)?;
+            if !self.screen().progress_is_live() {
+                self.screen().say(format_args!("idempotency key {made}"));
+            }
+        }
+        Ok(())
     }
 
     /// Writes a rejection's amounts in the currency of the request's subject, which is read only if there are any. They

@@ -108,7 +108,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Fee(args) => fee(args, &context),
         Command::Payout(Payout { account, amount, currency, key, .. }) => {
             let (payee, money) = (context.account(account)?, read_money(amount, currency)?);
-            let paid = context.change(key, |client: Client, key| async move {
+            let made = key.idempotency_key.clone().unwrap_or_else(client::new_key);
+            context.remember(key, &made)?;
+            let key = KeyArg { idempotency_key: Some(made), proof: None };
+            let paid = context.change(&key, |client: Client, key| async move {
                 client.pay_out_income(payee, money, &key).await
             });
             paid.map_err(|failure| failure.in_currency(money.currency))

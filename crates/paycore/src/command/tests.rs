@@ -56,3 +56,18 @@ fn connection_flags_become_settings_only_where_a_command_takes_them() {
         assert_eq!(keys(refused), None, "{refused}");
     }
 }
+
+#[test]
+fn a_command_is_the_same_whatever_its_output_and_connection() {
+    let typed = |flags: &str| {
+        let line = format!("paycore pay acc_a acc_b 1.00 {flags}");
+        parse(line.split(' ').map(Into::into)).unwrap().typed
+    };
+    let first = typed("--currency CNY --card visa");
+    let again = typed(
+        "-o json --card=visa --currency CNY -e host:1 --timeout 9s --no-wait --idempotency-key k",
+    );
+    assert_eq!((&again.words, again.idempotency_key.as_deref()), (&first.words, Some("k")));
+    assert_eq!(first.idempotency_key, None);
+    assert_ne!(typed("--currency CNY --card salary"), first);
+}

@@ -66,6 +66,7 @@ mod regrouping;
 mod repayments;
 mod replays;
 mod report;
+mod reruns;
 mod restricted;
 mod risk;
 mod rotation;
