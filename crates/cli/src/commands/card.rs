@@ -15,6 +15,7 @@ use ledger::Currency;
 
 use self::show::{BillView, CustomerView};
 use super::balance::freshness;
+use super::bank_result::WaitArg;
 use super::context::{CliContext, read_money};
 use super::password::Password;
 use super::views::Done;
@@ -148,6 +149,8 @@ struct Money {
     /// Amount in the account's currency, such as 100.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
+    #[command(flatten)]
+    wait: WaitArg,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -297,9 +300,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 context.screen().show(&BillView::new(card, &bill))
             })
         }
-        Command::TopUp(args) => move_money("requested", args, CustomerRequest::top_up, &context),
+        Command::TopUp(args) => move_money("top-up", args, CustomerRequest::top_up, &context),
         Command::Withdraw(args) => {
-            move_money("withdrawn", args, CustomerRequest::withdraw, &context)
+            move_money("withdrawal", args, CustomerRequest::withdraw, &context)
         }
         Command::Remind(Remind { days, one }) => {
             let remind = |card| CustomerRequest::remind(card, *days);
@@ -400,7 +403,11 @@ fn move_money(
     let send = async |client: &Client, key: &str| {
         client.change_customer(&request.clone().with_key(key)).await
     };
-    finish(what, Some(currency), &args.key, context, send)
+    app::block_on(async {
+        let sent = context.send_new(currency, &args.key, send).await?;
+        args.wait.repayment(&sent, context).await?;
+        context.screen().show(&Done::new(what, &sent))
+    })
 }
 
 pub(super) fn currency_of(

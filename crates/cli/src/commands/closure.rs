@@ -9,6 +9,7 @@ use client::{AccountId, CardId, Client, Closure, ClosureRequest, ClosureState, C
 use products::closure::IDLE_DAYS_DEFAULT;
 use serde::{Serialize, Serializer};
 
+use super::bank_result::WaitArg;
 use super::context::{CliContext, read_money};
 use super::password::Password;
 use super::views::{Amount, Done};
@@ -103,6 +104,8 @@ struct Payout {
     #[arg(long, value_name = "CODE", requires = "card")]
     currency: Option<String>,
     #[command(flatten)]
+    wait: WaitArg,
+    #[command(flatten)]
     change: Change,
 }
 
@@ -186,6 +189,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             Box::pin(client.change_closure(wallet, &request, key)).await
         };
         let sent = context.send_new(currency, &change.key, send).await?;
+        if let Command::Sweep { payout, .. } | Command::Claim(payout) = &args.command {
+            payout.wait.repayment(&sent, &context).await?;
+        }
         context.screen().show(&Done::new(done, &sent))
     })
 }

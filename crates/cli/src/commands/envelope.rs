@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::annotation::{AnnotationView, MetadataArgs};
 use super::balance::freshness;
+use super::bank_result::WaitArg;
 use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
@@ -70,6 +71,8 @@ struct Send {
     greeting: String,
     #[command(flatten)]
     metadata: MetadataArgs,
+    #[command(flatten)]
+    wait: WaitArg,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -152,6 +155,7 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
         let send =
             async |client: &Client, key: &str| client.send_envelope(&new.with_key(key)).await;
         let sent = context.send_new(currency, &args.key, send).await?;
+        args.wait.repayment(&sent, context).await?;
         context.screen().show(&Done::new("sent", &sent).with_amount(units(amount), currency))
     })
 }

@@ -12,6 +12,7 @@ pub mod asset;
 pub mod audit;
 pub mod balance;
 pub mod bank_account;
+mod bank_result;
 pub mod bill;
 pub mod card;
 mod certs;

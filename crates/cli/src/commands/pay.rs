@@ -2,6 +2,7 @@
 
 use client::{Client, NewPayment};
 
+use super::bank_result::WaitArg;
 use super::context::{CliContext, read_money};
 use super::views::{Done, units};
 use app::Invocation;
@@ -14,7 +15,7 @@ use app::options::KeyArg;
 /// codes 1,000 a day or 5,000 with --confirmed. An unverified customer can pay 1,000 in total from the balance (see
 /// `paycore customer identity`).
 ///
-/// A payment by card is tracked as a repayment. Follow it with `paycore repayment show rep_… --wait`.
+/// A payment by card is tracked as a repayment. The command waits for the bank, and exits with 3 if it declines.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore pay acc_lin chg_0192000000008500800000000deadb12 30.00 --currency CNY --card salary"
@@ -39,6 +40,8 @@ pub struct Args {
     #[arg(long)]
     confirmed: bool,
     #[command(flatten)]
+    wait: WaitArg,
+    #[command(flatten)]
     key: KeyArg,
 }
 
@@ -58,8 +61,8 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         };
         let pay = async |client: &Client, key: &str| client.pay(&new.with_key(key)).await;
         let sent = context.send_new(money.currency, &args.key, pay).await?;
-        let what = if args.card.is_some() { "requested" } else { "paid" };
-        let done = Done::new(what, &sent).with_amount(units(money.amount), money.currency);
+        args.wait.repayment(&sent, &context).await?;
+        let done = Done::new("paid", &sent).with_amount(units(money.amount), money.currency);
         context.screen().show(&done)
     })
 }

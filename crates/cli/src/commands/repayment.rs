@@ -18,6 +18,7 @@ use serde::Serialize;
 
 use self::bill::{Billed, Repaid};
 use super::balance::freshness;
+use super::bank_result::WaitArg;
 use super::context::{CliContext, Sent, read_money, told};
 use super::views::{Amount, Done, units};
 use app::Invocation;
@@ -49,7 +50,7 @@ enum Command {
 /// Repay a credit card
 ///
 /// The account is debited immediately. The bank is then queried until it gives a final result: either the card is
-/// repaid or the money is returned.
+/// repaid or the money is returned, and then the command exits with 3.
 ///
 /// --full and --minimum fetch the card's bill first. A retry with the same --idempotency-key shows the original
 /// repayment, even if the bill has changed. A new key repays what the bank currently reports as due, which may not
@@ -87,6 +88,8 @@ struct Send {
     /// Pay with another bound card (label or resource name) instead of the balance
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
+    #[command(flatten)]
+    wait: WaitArg,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -262,6 +265,7 @@ fn pay(
         let send =
             async |client: &Client, key: &str| client.send_repayment(&new.with_key(key)).await;
         let sent = context.send_new(money.currency, &args.key, send).await?;
+        args.wait.repayment(&sent, context).await?;
         let done = Done::new("sent", &sent).with_amount(units(money.amount), money.currency);
         context.screen().show(&Repaid { done: Some(done), bill })?;
         if let Some(date) = later_date(&sent).await {

@@ -348,7 +348,8 @@ fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
 /// still replay it.
 fn repaid_by_its_bill(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
     let send = |flags: &str| {
-        cluster.json(&format!("repayment send {} {} --timeout 60s {flags}", card.0, card.1))
+        cluster
+            .json(&format!("repayment send --no-wait {} {} --timeout 60s {flags}", card.0, card.1))
     };
     for part in ["minimum", "full"] {
         let bill = bank.runtime.block_on(bank.client.card_bill(card)).unwrap();
@@ -450,5 +451,7 @@ fn only_unionpay_numbers_may_fail_luhn() {
         assert_eq!(bound.is_ok(), is_accepted, "{number}: {bound:?}");
     }
     // A format-preserving token fails Luhn on purpose, and is still a token.
-    cluster.json(&format!("repayment send {account} sim/6200000000000008 1.00 --currency CNY"));
+    cluster.json(&format!(
+        "repayment send --no-wait {account} sim/6200000000000008 1.00 --currency CNY"
+    ));
 }

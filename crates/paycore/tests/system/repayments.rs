@@ -170,8 +170,8 @@ fn an_operator_ends_what_a_silent_bank_does_not() {
     let lin = cluster.json("account open --currency CNY --opening 1000.00");
     let lin = lin["account"].as_str().unwrap().to_owned();
     let send = |amount| {
-        let sent =
-            cluster.json(&format!("repayment send {lin} sim/tok_lin {amount} --currency CNY"));
+        let sent = cluster
+            .json(&format!("repayment send --no-wait {lin} sim/tok_lin {amount} --currency CNY"));
         sent["repayment"].as_str().unwrap().to_owned()
     };
     let (paid, not_paid) = (send("600.00"), send("50.00"));
@@ -235,7 +235,7 @@ fn a_bank_calls_back() {
     let lin = lin["account"].as_str().unwrap();
     let sent: Vec<String> = (0..8)
         .map(|_| {
-            let sent = format!("repayment send {lin} sim/tok_lin 10.00 --currency CNY");
+            let sent = format!("repayment send --no-wait {lin} sim/tok_lin 10.00 --currency CNY");
             cluster.json(&sent)["repayment"].as_str().unwrap().to_owned()
         })
         .collect();
@@ -263,7 +263,8 @@ fn a_forged_bank_callback_is_refused() {
     let _silent = BankSim::start(&cluster, &address, "--drop 100");
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 1000.00");
-    let sent = format!("repayment send {} sim/tok_lin 10.00 --currency CNY", lin["account"]);
+    let sent =
+        format!("repayment send --no-wait {} sim/tok_lin 10.00 --currency CNY", lin["account"]);
     let repayment = cluster.json(&sent.replace('"', ""))["repayment"].take();
     let repayment = repayment.as_str().unwrap();
     let body = format!(r#"{{"reference":"{repayment}","status":"PAID"}}"#);
@@ -291,13 +292,13 @@ fn a_forged_bank_callback_is_refused() {
 fn a_repayment_by_hand() {
     let address = free();
     let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 20);
-    let _sim = BankSim::start(&cluster, &address, "");
+    let sim = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 1000.00");
     let lin = lin["account"].as_str().unwrap();
     let sent = cluster.json(&format!("repayment send {lin} sim/tok_lin 600.00 --currency CNY"));
     let repayment = sent["repayment"].as_str().unwrap();
-    let shown = cluster.json(&format!("repayment show {repayment} --wait"));
+    let shown = cluster.json(&format!("repayment show {repayment}"));
     assert_eq!(
         (&shown["state"], &shown["card"]),
         (&"done".into(), &"banks/sim/cards/tok_lin".into())
@@ -317,6 +318,11 @@ fn a_repayment_by_hand() {
             "a card's number in a log of {log}"
         );
     }
+
+    drop(sim);
+    let (code, _, err) =
+        cluster.run(&format!("repayment send {lin} sim/tok_lin 1.00 --currency CNY --timeout 2s"));
+    assert!(code == 76 && err.contains("the bank has not answered"), "{code}: {err}");
 }
 
 /// A bank pays what it has declined, makes manual payments, and lists both sides of a repayment that
@@ -329,9 +335,12 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 100.00");
     let lin = lin["account"].as_str().unwrap();
-    let sent = cluster.json(&format!("repayment send {lin} sim/tok_lin 7.00 --currency CNY"));
-    let late = sent["repayment"].as_str().unwrap();
-    assert_eq!(cluster.json(&format!("repayment show {late} --wait"))["state"], "refunded");
+    let (code, _, err) =
+        cluster.run(&format!("repayment send {lin} sim/tok_lin 7.00 --currency CNY -o json"));
+    assert_eq!(code, 3, "a decline fails the command: {err}");
+    let declined: Value = serde_json::from_str(err.lines().last().unwrap()).unwrap();
+    let late = declined["error"]["details"]["payment"].as_str().unwrap();
+    assert_eq!(cluster.json(&format!("repayment show {late}"))["state"], "refunded");
     drop(sim);
     let now = u64::try_from(Timestamp::now().as_millisecond()).unwrap();
     let lost = ledger::OrderId::new(ledger::AccountKind::Repayment, 7 << 16, ledger::Slot::of(9));
@@ -435,7 +444,8 @@ fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
     let lin = cluster.json("account open --currency CNY --opening 100.00");
     let lin = lin["account"].as_str().unwrap();
     let [less, more, missing] = [(); 3].map(|()| {
-        let sent = cluster.json(&format!("repayment send {lin} sim/tok_lin 7.00 --currency CNY"));
+        let sent = cluster
+            .json(&format!("repayment send --no-wait {lin} sim/tok_lin 7.00 --currency CNY"));
         let name = sent["repayment"].as_str().unwrap().to_owned();
         assert_eq!(cluster.json(&format!("repayment show {name} --wait"))["state"], "done");
         name

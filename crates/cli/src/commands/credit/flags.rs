@@ -8,6 +8,7 @@ use products::credit::DayCount;
 use products::tables::PAY_LATER;
 
 use super::quote::{named, percent};
+use crate::commands::bank_result::WaitArg;
 use crate::commands::context::CliContext;
 
 #[derive(Debug, clap::Args)]
@@ -51,6 +52,8 @@ pub(super) struct Card {
     /// Use this bound card (label or id) instead of the wallet
     #[arg(long = "card", value_name = "CARD")]
     pub(super) name: Option<String>,
+    #[command(flatten)]
+    pub(super) wait: WaitArg,
 }
 
 #[derive(Debug, clap::Args)]

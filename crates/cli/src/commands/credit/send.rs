@@ -1,15 +1,16 @@
 //! Turns a command into its request, and quotes or sends it.
 
 use app::exit::Failure;
-use client::credit::{CreditAutopay, CreditRequest, LineId};
+use client::credit::{CreditActivityState, CreditAutopay, CreditRequest, LineId};
 use client::{CardId, Client, Currency, Freshness};
 
 use super::change::{Command, Part};
 use super::flags::Card;
 use super::read::ask;
 use super::{servicing, view};
+use crate::commands::bank_result::Progress;
 use crate::commands::card;
-use crate::commands::context::{CliContext, READ_BACK_MAX, read_money, told};
+use crate::commands::context::{CliContext, READ_BACK_MAX, Sent, read_money, told};
 use crate::commands::views::Done;
 
 pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Failure> {
@@ -43,6 +44,7 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
             client.credit(&request.with_key(key)).await
         };
         let sent = context.send_new(currency, &flags.key, send).await?;
+        Box::pin(await_card(command, line, &sent, context)).await?;
         // The change has succeeded, so a failed read is not an error.
         let client = sent.client.clone().with_timeout(READ_BACK_MAX);
         let activity = client.credit_activity(line, sent.posted.transfer).await.ok();
@@ -53,6 +55,35 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
             after.as_ref(),
         ))
     })
+}
+
+/// Waits for the bank, if the command has moved money to or from a card.
+async fn await_card(
+    command: &Command,
+    line: &LineId,
+    sent: &Sent,
+    context: &CliContext<'_>,
+) -> Result<(), Failure> {
+    let (Command::Draw { card, .. }
+    | Command::Repay { card, .. }
+    | Command::Settle { card, .. }
+    | Command::Prepay { card, .. }
+    | Command::Service(servicing::Command::PayOff { card, .. })) = command
+    else {
+        return Ok(());
+    };
+    if card.name.is_none() {
+        return Ok(());
+    }
+    let id = sent.posted.transfer;
+    let look = async || {
+        Ok(match sent.client.credit_activity(line, id).await?.state() {
+            CreditActivityState::Unspecified | CreditActivityState::Pending => Progress::Pending,
+            CreditActivityState::Done => Progress::Paid,
+            CreditActivityState::Failed | CreditActivityState::Bounced => Progress::Failed,
+        })
+    };
+    card.wait.until_paid(&id.to_string(), sent, context, look).await
 }
 
 fn request(

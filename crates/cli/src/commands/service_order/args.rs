@@ -7,6 +7,7 @@ use app::output::duration;
 use clap::{Subcommand, ValueEnum};
 use strum::IntoEnumIterator as _;
 
+use crate::commands::bank_result::WaitArg;
 use crate::commands::list::flags::ListFlags;
 use crate::commands::password::Password;
 
@@ -40,7 +41,12 @@ pub(super) enum Command {
     #[command(
         after_help = "Example:\n  paycore service-order complete acc_powerbank/R-1 --item Rental=5.00 --discount Coupon=0.50"
     )]
-    Complete(Priced),
+    Complete {
+        #[command(flatten)]
+        priced: Priced,
+        #[command(flatten)]
+        wait: WaitArg,
+    },
     /// Replace the lines of an unpaid order to lower its total. The order keeps the --reason
     #[command(
         after_help = "Example:\n  paycore service-order modify acc_powerbank/R-1 --item Rental=3.00"
@@ -65,7 +71,12 @@ pub(super) enum Command {
     },
     /// Start an extra collection attempt for the merchant
     #[command(after_help = "Example:\n  paycore service-order collect acc_powerbank/R-1")]
-    Collect(Target),
+    Collect {
+        #[command(flatten)]
+        target: Target,
+        #[command(flatten)]
+        wait: WaitArg,
+    },
     /// Pay an order at the customer's request
     #[command(after_help = "Example:\n  paycore service-order pay acc_powerbank/R-1 --from credit")]
     Pay {
@@ -74,6 +85,8 @@ pub(super) enum Command {
         /// `wallet`, `credit`, or a card by its id or label
         #[arg(long, value_name = "SOURCE", default_value = "wallet")]
         from: String,
+        #[command(flatten)]
+        wait: WaitArg,
         #[command(flatten)]
         password: Password,
     },

@@ -14,6 +14,7 @@ use wire::proto::v1;
 use super::args::{Args, Command, Create, Kind, Lines, List, Priced, Target};
 use super::{customer, view};
 use crate::commands::api_view::id;
+use crate::commands::bank_result::{Progress, WaitArg};
 use crate::commands::context::{CliContext, read_currency, read_money};
 use crate::commands::list::flags::ListFlags;
 use crate::commands::service;
@@ -42,7 +43,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Cancel(target) => change(target)?.send(|idempotency_key, name| {
             v1::CancelServiceOrderRequest { idempotency_key, name, reason }
         }),
-        Command::Complete(args) => change(&args.target)?.complete(args),
+        Command::Complete { priced, wait } => {
+            // An order that is left unpaid is completed all the same, and is collected later.
+            change(&priced.target)?.awaiting(wait, Progress::Paid).complete(priced)
+        }
         Command::Modify(args) => change(&args.target)?.modify(args, reason),
         Command::Return { target, amount } => {
             let change = change(target)?;
@@ -63,10 +67,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 paid_time,
             })
         }
-        Command::Collect(target) => change(target)?
+        Command::Collect { target, wait } => change(target)?
+            .awaiting(wait, Progress::Failed)
             .send(|idempotency_key, name| v1::CollectServiceOrderRequest { idempotency_key, name }),
-        Command::Pay { target, from, password } => {
-            change(target)?.pay(from, password.read(context)?)
+        Command::Pay { target, from, wait, password } => {
+            change(target)?.awaiting(wait, Progress::Failed).pay(from, password.read(context)?)
         }
         Command::Show { order, .. } => {
             let order = find(context, order)?;
@@ -85,11 +90,17 @@ struct Change<'a> {
     context: &'a CliContext<'a>,
     target: &'a Target,
     order: ServiceOrder,
+    /// For a change that starts a payment: its flag, and what an order that is left unpaid counts as.
+    payment: Option<(&'a WaitArg, Progress)>,
 }
 
 impl<'a> Change<'a> {
     fn read(context: &'a CliContext<'a>, target: &'a Target) -> Result<Self, Failure> {
-        Ok(Self { context, target, order: find(context, &target.order)? })
+        Ok(Self { context, target, order: find(context, &target.order)?, payment: None })
+    }
+
+    fn awaiting(self, wait: &'a WaitArg, if_unpaid: Progress) -> Self {
+        Self { payment: Some((wait, if_unpaid)), ..self }
     }
 
     fn currency(&self) -> &str {
@@ -137,12 +148,23 @@ impl<'a> Change<'a> {
         &self,
         request: impl FnOnce(String, String) -> R,
     ) -> Result<(), Failure> {
-        let Self { context, target, order } = self;
+        let Self { context, target, order, payment } = self;
         let call = async |client: &Client, key: &str| {
             client.service_order_call(&request(key.to_owned(), order.name.clone())).await
         };
         block_on(async {
             let sent = context.send_new(read_currency(self.currency())?, &target.key, call).await?;
+            if let Some((wait, if_unpaid)) = payment {
+                let look = async || {
+                    let order = reread(&sent.client, order).await?;
+                    Ok(match order.state() {
+                        ServiceOrderState::Done => Progress::Paid,
+                        _ if is_collecting(&order) => Progress::Pending,
+                        _ => *if_unpaid,
+                    })
+                };
+                wait.until_paid(id(&order.name), &sent, context, look).await?;
+            }
             show(context, &sent.client, reread(&sent.client, order).await?).await
         })
     }

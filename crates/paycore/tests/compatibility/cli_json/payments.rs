@@ -45,7 +45,8 @@ fn payment_commands_keep_their_json() {
     cards(cli);
     repayments(cli);
     drop(bank);
-    let silent = cli.get("repayment", "repayment send acc_lin sim/tok_lin 1.00 --currency CNY");
+    let silent =
+        cli.get("repayment", "repayment send acc_lin sim/tok_lin 1.00 --currency CNY --no-wait");
     cli.run(&format!("repayment resolve {silent} --paid"));
     reports(cli);
     cli.run_with_input("password set acc_lin", "123456\n");

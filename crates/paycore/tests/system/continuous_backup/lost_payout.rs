@@ -32,7 +32,7 @@ fn pay_out(cluster: &Cluster, words: &str) -> String {
 }
 
 fn repayment_of(cluster: &Cluster, words: &str) -> String {
-    let answer = cluster.json(&format!("{words} --tenant 7")).to_string();
+    let answer = cluster.json(&format!("{words} --tenant 7 --no-wait")).to_string();
     let name = &answer[answer.find("rep_").unwrap_or_else(|| panic!("{answer}"))..];
     name.split('"').next().unwrap().to_owned()
 }

@@ -19,7 +19,7 @@ fn card_money_changes_the_debt_only_once_the_bank_confirms_it() {
     scene.with_input("6200000000000005", "card bind me sim --label salary");
     drop(bank);
 
-    let draw = "credit draw me 3000 --card salary --idempotency-key draw";
+    let draw = "credit draw me 3000 --card salary --idempotency-key draw --no-wait";
     assert_eq!(scene.json(draw)["credit_activity"]["state"], "pending");
     assert_eq!([scene.line("held"), scene.line("principal")], [300_000, 0]);
     scene.fails("credit draw me 2000.01", "CREDIT_LIMIT_EXCEEDED");
@@ -35,7 +35,7 @@ fn card_money_changes_the_debt_only_once_the_bank_confirms_it() {
 
     let bank = scene.bank("--decline 100");
     for operation in ["draw", "repay"] {
-        scene.json(&format!("credit {operation} me 100 --card salary"));
+        scene.fails(&format!("credit {operation} me 100 --card salary"), "PAYMENT_DECLINED");
         assert_eq!(decided(&scene), "failed");
         assert_eq!(scene.line("available"), 300_000);
     }
