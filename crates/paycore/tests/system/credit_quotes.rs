@@ -24,6 +24,12 @@ fn a_quote_has_its_periods_and_both_annual_rates() {
 }
 
 #[test]
+fn a_quote_rounds_as_a_product_does() {
+    let plan = quote("--principal 1.00 --periods 1 --model flat-fee --fee-rate 2.5%");
+    assert_eq!(plan["total"]["fee"]["amount"], 2);
+}
+
+#[test]
 fn a_bad_term_is_named() {
     for (terms, named) in [
         ("--periods 361 --annual-rate 5%", "--periods: 361"),

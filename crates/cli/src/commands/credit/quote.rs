@@ -47,7 +47,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "DATE")]
     first_due: Option<BusinessDate>,
     /// Where an exact half goes: half-up or half-even
-    #[arg(long, value_name = "RULE", value_parser = named::<Rounding>, default_value = "half-up")]
+    #[arg(long, value_name = "RULE", value_parser = named::<Rounding>, default_value = "half-even")]
     rounding: Rounding,
     /// How equal parts are rounded: floor or nearest
     #[arg(long, value_name = "RULE", value_parser = named::<Parts>, default_value = "floor")]

@@ -96,6 +96,7 @@ impl Judge {
                 rate_ppm: Some(fee.fee_ppm),
                 day_count: 0,
             }),
+            half_even: Some(false),
             ..Default::default()
         });
         let fees: i64 = plan.periods.iter().map(|it| minor(&it.fee)).sum();

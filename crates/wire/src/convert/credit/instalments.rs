@@ -115,7 +115,11 @@ pub fn instalment_quote(
         return Err(Refusal::field("instalments.pricing", why));
     };
     let division = Division {
-        rounding: if asked.half_even { Rounding::HalfEven } else { Rounding::HalfUp },
+        rounding: if asked.half_even.unwrap_or(true) {
+            Rounding::HalfEven
+        } else {
+            Rounding::HalfUp
+        },
         parts: if asked.nearest_parts { Parts::Nearest } else { Parts::Floor },
         remainder: if asked.remainder_first { Remainder::First } else { Remainder::Last },
         unit: NonZeroU64::new(asked.unit_minor.into()).unwrap_or(NonZeroU64::MIN),
