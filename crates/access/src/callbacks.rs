@@ -74,11 +74,11 @@ impl Callbacks {
         [nonce.as_slice(), &data].concat()
     }
 
-    /// Decrypts the value of a custom header. `None` if its secret is no longer accepted.
+    /// Decrypts the value of a custom header. `None` if its secret is neither accepted nor retired.
     #[must_use]
     pub fn decrypt_header(&self, endpoint: OrderId, encrypted: &[u8]) -> Option<Vec<u8>> {
         let (nonce, data) = encrypted.split_first_chunk()?;
-        self.secrets.all().find_map(|secret| {
+        self.secrets.all_and_retired().find_map(|secret| {
             let (nonce, mut data) = (Nonce::assume_unique_for_key(*nonce), data.to_vec());
             let value = header_key(secret, endpoint).open_in_place(nonce, Aad::empty(), &mut data);
             Some(value.ok()?.to_vec())

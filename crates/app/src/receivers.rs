@@ -17,9 +17,8 @@ use crate::config::WebhookTransport;
 const IDLE_MAX: usize = 8;
 const IDLE_FOR: Duration = Duration::from_secs(5);
 
-/// Time-out of the DNS look-up before a proxied delivery. A node behind a proxy may have no public
-/// DNS at all.
-const PRECHECK_MAX: Duration = Duration::from_secs(1);
+/// Time-out of the DNS look-up before a proxied delivery. It allows for one lost query.
+const PRECHECK_MAX: Duration = Duration::from_secs(8);
 
 impl WebhookTransport {
     /// A client whose name look-ups are guarded. Give it only URLs from [`Self::admit`].
@@ -47,16 +46,14 @@ impl WebhookTransport {
 
     /// Returns the URL, unless it is blocked. Call this before each delivery: the URL may have been
     /// stored while private receivers were allowed.
-    pub async fn admit(&self, url: &str) -> Option<Url> {
-        self.check(url).ok()?;
-        let url = Url::parse(url).ok()?;
+    pub async fn admit(&self, url: &str) -> Result<Url, ResolveError> {
+        let url = self.check(url).ok().and_then(|()| Url::parse(url).ok());
+        let url = url.ok_or(ResolveError::Private)?;
         // Without a proxy, the client's resolver checks the name.
-        if let Some(host) = url.domain().filter(|_| self.proxy.is_some() && !self.allows_private)
-            && is_known_private(host).await
-        {
-            return None;
+        if let Some(host) = url.domain().filter(|_| self.checks_for_proxy) {
+            check_public(look_up(host)).await?;
         }
-        Some(url)
+        Ok(url)
     }
 }
 
@@ -65,7 +62,7 @@ impl WebhookTransport {
 pub enum ResolveError {
     #[error("the host name does not resolve")]
     NotFound(#[source] std::io::Error),
-    #[error("the host has no public address")]
+    #[error("the address is private, or has no TLS")]
     Private,
 }
 
@@ -88,14 +85,38 @@ impl Resolve for Resolver {
     }
 }
 
-/// Whether this machine resolves the host to any private address.
+/// Passes only a look-up that ends in time, and gives nothing but public addresses.
 ///
-/// A proxy resolves the name again and may get another answer, so it needs its own rule as well.
-async fn is_known_private(host: &str) -> bool {
-    let found = tokio::time::timeout(PRECHECK_MAX, look_up(host)).await;
-    matches!(found, Ok(Ok(found)) if found.iter().any(|address| is_private(address.ip())))
+/// A proxy resolves the name again and may get another answer. No request reaches that host unless it has a
+/// trusted certificate for the name.
+async fn check_public(
+    look_up: impl Future<Output = Result<Vec<SocketAddr>, ResolveError>>,
+) -> Result<(), ResolveError> {
+    let found = tokio::time::timeout(PRECHECK_MAX, look_up).await;
+    let found = found.map_err(|elapsed| ResolveError::NotFound(elapsed.into()))??;
+    if found.iter().any(|address| is_private(address.ip())) {
+        return Err(ResolveError::Private);
+    }
+    Ok(())
 }
 
 async fn look_up(host: &str) -> Result<Vec<SocketAddr>, ResolveError> {
     tokio::net::lookup_host((host, 0)).await.map(Iterator::collect).map_err(ResolveError::NotFound)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::ready;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_a_name_that_is_known_to_be_public_goes_to_the_proxy() {
+        let found = |all: &[&str]| ready(Ok(all.iter().map(|it| it.parse().unwrap()).collect()));
+        check_public(found(&["8.8.8.8:0"])).await.unwrap();
+        let mixed = check_public(found(&["8.8.8.8:0", "10.0.0.1:0"])).await;
+        assert!(matches!(mixed, Err(ResolveError::Private)));
+        let failed = ready(Err(ResolveError::NotFound(std::io::ErrorKind::NotFound.into())));
+        assert!(matches!(check_public(failed).await, Err(ResolveError::NotFound(_))));
+    }
 }

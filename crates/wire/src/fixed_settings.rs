@@ -158,7 +158,7 @@ impl ChangedSetting {
             ),
             Some("passwords") => return self.passwords_advice(),
             Some("callbacks") => (
-                "a secret is missing; list it in `callbacks.also_accept`",
+                "a secret is missing; list it in `callbacks.also_accept`, or in `callbacks.retired` if it is replaced",
                 "receivers that have only its keys would refuse every webhook",
             ),
             Some(DRILL) => return "a drill takes no new node, since that would call banks".into(),

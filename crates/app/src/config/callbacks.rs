@@ -33,6 +33,10 @@ pub(crate) struct CallbackSpec {
     #[serde(default)]
     #[schema(value_type = Vec<String>)]
     also_accept: Vec<PathBuf>,
+    /// Files with up to 15 replaced secrets. They sign nothing, and only decrypt the endpoints' stored headers.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    retired: Vec<PathBuf>,
     /// Allows receivers at private addresses and without TLS. For tests only.
     #[serde(default)]
     private: bool,
@@ -45,6 +49,9 @@ pub(crate) struct CallbackSpec {
     /// File with `USER:PASSWORD` for the proxy.
     #[schema(value_type = Option<String>)]
     proxy_credentials: Option<PathBuf>,
+    /// States that the proxy refuses private destinations, so that nodes need no public DNS.
+    #[serde(default)]
+    proxy_blocks_private: bool,
 }
 
 /// How a node reaches webhook receivers.
@@ -54,6 +61,8 @@ pub struct WebhookTransport {
     pub proxy: Option<Proxy>,
     /// Whether receivers may have private addresses, and no TLS.
     pub allows_private: bool,
+    /// Whether the node checks a host's addresses before it asks the proxy.
+    pub(crate) checks_for_proxy: bool,
 }
 
 impl CallbackSpec {
@@ -84,6 +93,7 @@ impl CallbackSpec {
         let proxy = self.proxy.as_ref().map(|url| self.read_proxy(url, directory)).transpose()?;
         Ok(WebhookTransport {
             timeout: Duration::from_millis(self.timeout_ms),
+            checks_for_proxy: proxy.is_some() && !self.private && !self.proxy_blocks_private,
             proxy,
             allows_private: self.private,
         })
@@ -108,7 +118,10 @@ impl CallbackSpec {
     }
 
     pub(super) fn secrets(&self, directory: &Path) -> Result<Secrets, Failure> {
-        secret::read_all(directory, &self.secret, &self.also_accept)
+        let retired = self.retired.iter().map(|file| secret::read(&directory.join(file)));
+        secret::read_all(directory, &self.secret, &self.also_accept)?
+            .with_retired(retired.collect::<Result<_, _>>()?)
+            .map_err(Failure::config)
     }
 
     pub(crate) fn read(&self, directory: &Path) -> Result<Callbacks, Failure> {

@@ -200,8 +200,12 @@ fn webhooks_are_signed_under_both_secrets_meanwhile() {
     take_step(&mut cluster, 1);
     let new = keys(&cluster).into_iter().find(|key| *key != old).unwrap();
     for (step, valid) in [(1, [true, true]), (2, [true, true]), (3, [false, true])] {
-        if step > 1 {
+        if step == 2 {
             take_step(&mut cluster, step);
+        } else if step == 3 {
+            cluster
+                .edit_topology("cluster.toml", &[("also_accept = ['old']", "retired = ['old']")]);
+            restart(&mut cluster);
         }
         let before = receiver.messages().len();
         cluster.json(&format!("transfer {payer} {shop} 1.00 --currency CNY"));
@@ -217,9 +221,6 @@ fn webhooks_are_signed_under_both_secrets_meanwhile() {
             webhook.verify(message.body.as_bytes(), &headers).is_ok()
         };
         assert_eq!([&old, &new].map(verifies), valid, "step {step}");
-        if step == 2 {
-            cluster.json(&set);
-        }
     }
 }
 

@@ -20,6 +20,7 @@ use super::encryption::encrypt;
 use super::http::{Http, Response};
 use app::config::WebhookTransport;
 use app::exit::Failure;
+use app::receivers::ResolveError;
 
 /// Concurrent deliveries in one lane of an endpoint.
 const AT_ONCE: usize = 8;
@@ -80,12 +81,14 @@ impl Sender {
         body: &Body,
         now: Time,
     ) -> Result<Target, DeliveryFailure> {
-        let url = self.http.transport.admit(&body.url).await;
-        let url = url.ok_or(DeliveryFailure::BlockedAddress)?;
+        let url = self.http.transport.admit(&body.url).await.map_err(|why| match why {
+            ResolveError::NotFound(_) => DeliveryFailure::Dns,
+            ResolveError::Private => DeliveryFailure::BlockedAddress,
+        })?;
         let mut headers = HeaderMap::new();
         if let Some(header) = body.header() {
             let Some((name, value)) = self.decrypt(endpoint, header) else {
-                tracing::warn!(account = %body.account, "cannot decrypt a webhook's header; add its secret to `callbacks.also_accept`, or set the endpoint again");
+                tracing::warn!(account = %body.account, "cannot decrypt a webhook's header; add its secret to `callbacks.retired`, or set the endpoint again");
                 return Err(DeliveryFailure::Internal);
             };
             headers.insert(name, value);

@@ -64,7 +64,7 @@ async fn post(
     url: &str,
     body: String,
 ) -> std::result::Result<(), String> {
-    let url = listener.transport.admit(url).await.ok_or("the address is private, or has no TLS")?;
+    let url = listener.transport.admit(url).await.map_err(|why| why.to_string())?;
     let mut request = listener.http.post(url).header(CONTENT_TYPE, "application/json");
     for (name, value) in signature::headers(listener, mode, body.as_bytes()) {
         request = request.header(name, value);

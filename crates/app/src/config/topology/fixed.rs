@@ -22,7 +22,10 @@ impl Topology {
         let callbacks = self.callbacks.as_ref().and_then(|spec| spec.secrets(directory).ok());
         let secrets = [
             (PASSWORDS_SECRET, self.passwords.as_ref().and_then(|it| it.fingerprints(directory))),
-            ("callbacks.secret", callbacks.map(|it| it.all().map(MacKey::fingerprint).collect())),
+            (
+                "callbacks.secret",
+                callbacks.map(|it| it.all_and_retired().map(MacKey::fingerprint).collect()),
+            ),
             ("passwords.secret_for_owners", for_owners.map(|it| vec![it.fingerprint()])),
         ];
         let secrets = secrets.into_iter().filter_map(|(key, fingerprints)| {
