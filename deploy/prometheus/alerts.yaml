@@ -278,7 +278,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "shard {{ $labels.shard }}: {{ $value }} webhook endpoints have 128 or more events that await a retry"
-          action: "The leader's log names the largest (`has a backlog`), and `paycore webhook show` gives the cause. Events are given up after a day."
+          action: "The leader's log names the largest (`has a backlog`), and `paycore webhook show` gives the cause. Events are given up after 30 days."
       - alert: PaycoreWebhooksGivenUp
         expr: increase(paycore_webhook_events_given_up_total[1h]) > 0
         labels: {severity: warning}

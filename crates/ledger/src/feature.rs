@@ -348,6 +348,14 @@ features! {
         BoundedGrants,
         /// A waiver or a credit above the debt is paid out, and one that repeats another applies again.
         GuardedCorrections,
+        /// A lender can forgive debt while a dispute is open, and upholding that dispute can take the credit back.
+        DisputesFirst,
+        /// A second rotation within a day retires the keys that a webhook's receiver may still use.
+        GuardedRotations,
+        /// A webhook is given up after a day of retries.
+        LongRetries,
+        /// Setting a webhook endpoint removes the header and the filter that the request omits.
+        KeptSettings,
     }
 
     LEVEL_NEXT {

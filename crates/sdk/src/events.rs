@@ -125,17 +125,18 @@ enum Wanted {
 }
 
 impl EndpointRequest {
-    /// Creates the endpoint, or replaces all its settings. A new endpoint receives events from now on. A stopped
-    /// one also receives those that it missed.
+    /// Creates the endpoint, or changes its URL and keeps its filter. A new endpoint receives events from now on. A
+    /// stopped one also receives those that it missed. A header is kept for the same URL, and another URL needs
+    /// [`Self::with_header`].
     #[must_use]
     pub fn set(account: AccountId, url: impl Into<String>) -> Self {
-        Self::set_for(account, url, EventFilter::All)
+        Self::setting(account, url.into(), None)
     }
 
     /// Like [`Self::set`], with a filter. Postings can delay a busy account's other events.
     #[must_use]
     pub fn set_for(account: AccountId, url: impl Into<String>, filter: EventFilter) -> Self {
-        Self::setting(account, url.into(), filter, None)
+        Self::setting(account, url.into(), Some(filter))
     }
 
     /// Like [`Self::set_for`], with a header for every delivery, such as `("Authorization", "Bearer …")`.
@@ -145,23 +146,30 @@ impl EndpointRequest {
         account: AccountId,
         url: impl Into<String>,
         filter: EventFilter,
-        (name, value): (&str, &str),
+        header: (&str, &str),
     ) -> Self {
-        let header = v1::EndpointHeader { name: name.to_owned(), value: value.to_owned() };
-        Self::setting(account, url.into(), filter, Some(header))
+        Self::set_for(account, url, filter).with_header(Some(header))
     }
 
-    fn setting(
-        account: AccountId,
-        url: String,
-        filter: EventFilter,
-        header: Option<v1::EndpointHeader>,
-    ) -> Self {
+    /// Makes a request that sets the endpoint replace its header, or remove it with `None`.
+    #[must_use]
+    pub fn with_header(mut self, header: Option<(&str, &str)>) -> Self {
+        if let Wanted::Set(message) = &mut self.wanted {
+            message.clear_header = header.is_none();
+            message.header = header.map(|(name, value)| v1::EndpointHeader {
+                name: name.to_owned(),
+                value: value.to_owned(),
+            });
+        }
+        self
+    }
+
+    fn setting(account: AccountId, url: String, filter: Option<EventFilter>) -> Self {
         Self::fresh(Wanted::Set(v1::SetEndpointRequest {
             account: account_name(account),
             url,
-            header,
-            without_postings: filter == EventFilter::WithoutPostings,
+            without_postings: filter == Some(EventFilter::WithoutPostings),
+            clear_filter: filter == Some(EventFilter::All),
             ..Default::default()
         }))
     }
@@ -179,6 +187,16 @@ impl EndpointRequest {
         let account = account_name(account);
         let message = v1::RotateEndpointSecretRequest { account, ..Default::default() };
         Self::fresh(Wanted::Rotate(message))
+    }
+
+    /// Rotates the endpoint's keys, and retires all earlier ones at once.
+    #[must_use]
+    pub fn revoke_keys(account: AccountId) -> Self {
+        Self::fresh(Wanted::Rotate(v1::RotateEndpointSecretRequest {
+            account: account_name(account),
+            revoke_old_keys: true,
+            ..Default::default()
+        }))
     }
 
     /// Redelivers the events after `after`, or all events.

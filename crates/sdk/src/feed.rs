@@ -99,7 +99,20 @@ impl Client {
     /// # Errors
     /// As [`Self::stop_tenant_endpoint`].
     pub async fn rotate_tenant_endpoint_secret(&self, key: &str) -> Result<Posted, Error> {
-        let request = v1::RotateTenantEndpointSecretRequest { idempotency_key: key.to_owned() };
+        self.rotate_tenant_keys(key, false).await
+    }
+
+    /// Rotates the keys of the tenant's endpoint, and retires all earlier ones at once.
+    ///
+    /// # Errors
+    /// As [`Self::stop_tenant_endpoint`].
+    pub async fn revoke_tenant_endpoint_keys(&self, key: &str) -> Result<Posted, Error> {
+        self.rotate_tenant_keys(key, true).await
+    }
+
+    async fn rotate_tenant_keys(&self, key: &str, revoke_old_keys: bool) -> Result<Posted, Error> {
+        let idempotency_key = key.to_owned();
+        let request = v1::RotateTenantEndpointSecretRequest { idempotency_key, revoke_old_keys };
         Posted::read(&self.read(request).await?)
     }
 

@@ -157,7 +157,8 @@ impl Remote {
         let free = drawn.find(|id| taken.iter().all(|known| known.tenant != *id));
         let id = free.context("no tenant is free")?;
         let tenant = Some(v1::Tenant { tenant: id, label: "jepsen".to_owned(), rate: None });
-        let request = v1::PutTenantRequest { idempotency_key: new_key(), tenant };
+        let request =
+            v1::PutTenantRequest { idempotency_key: new_key(), tenant, clear_rate: false };
         operator.put_tenant(request).await.context("creating the run's tenant")?;
         let clients = self.gateways.iter().map(|it| it.client.clone().for_tenant(TenantId(id)));
         Ok((TenantId(id), clients.collect()))

@@ -42,7 +42,7 @@ enum Command {
     Secret(webhook::Read),
     /// Same as `paycore webhook rotate`
     #[command(after_help = "Example:\n  paycore event rotate acc_shop")]
-    Rotate(webhook::Change),
+    Rotate(webhook::Rotate),
     /// Same as `paycore webhook replay`
     #[command(
         after_help = "Example:\n  paycore event replay acc_shop --after evt_0-1042-0-1766356000000"

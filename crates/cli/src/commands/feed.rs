@@ -1,7 +1,6 @@
 //! `paycore feed`: all events of a tenant.
 
 mod divide;
-mod event_types;
 mod nats;
 mod webhook;
 
@@ -86,7 +85,6 @@ fn until_interrupted(work: impl Future<Output = Result<(), Failure>>) -> Result<
 }
 
 async fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
-    event_types::warn_of_unknown(&args.selection.types, context.screen());
     let mut feed = context.connect().await?.feed(args.selection.request(args.cursor.clone()));
     let mut left = args.count.unwrap_or(u64::MAX);
     while left > 0

@@ -22,7 +22,7 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Set a tenant's name and rate limit, replacing the previous ones
+    /// Set a tenant's name and rate limit; what you omit is kept
     #[command(
         after_help = "Example:\n  paycore tenants put 7 --label shop --requests-per-second 1000 --burst 2000"
     )]
@@ -56,12 +56,15 @@ struct Put {
     /// The tenant's name
     #[arg(long, value_name = "LABEL", default_value = "")]
     label: String,
-    /// Rate limit in requests per second [default: unlimited]
+    /// Rate limit in requests per second. A new tenant has none
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     requests_per_second: Option<u32>,
     /// Maximum burst of requests [default: the rate limit]
     #[arg(long, value_name = "N", requires = "requests_per_second", value_parser = clap::value_parser!(u32).range(1..))]
     burst: Option<u32>,
+    /// Remove the rate limit
+    #[arg(long, conflicts_with = "requests_per_second")]
+    clear_rate: bool,
     #[command(flatten)]
     change: Change,
 }
@@ -87,14 +90,15 @@ struct Change {
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {
-        Command::Put(Put { number, label, requests_per_second, burst, change }) => {
+        Command::Put(Put { number, label, requests_per_second, burst, clear_rate, change }) => {
             let rate = requests_per_second.map(|requests_per_second| v1::RequestRate {
                 requests_per_second,
                 burst: burst.unwrap_or(requests_per_second),
             });
             let tenant = Some(v1::Tenant { tenant: *number, label: label.clone(), rate });
             context.change(&change.key, |client: Client, idempotency_key| async move {
-                let request = v1::PutTenantRequest { idempotency_key, tenant };
+                let request =
+                    v1::PutTenantRequest { idempotency_key, tenant, clear_rate: *clear_rate };
                 client.put_tenant(request).await
             })
         }

@@ -26,9 +26,9 @@ pub struct Args {
 enum Command {
     /// Send an account's events to a URL
     ///
-    /// Each event is posted with a Standard Webhooks signature, and retried for about a day until the receiver returns 2xx.
-    /// A new endpoint receives events from now on. A stopped one also receives those that it missed. All earlier settings
-    /// are replaced, including the header.
+    /// Each event is posted with a Standard Webhooks signature, and retried for 30 days until the receiver returns 2xx.
+    /// A new endpoint receives events from now on. A stopped one also receives those that it missed. The filter and the header
+    /// are kept unless you change them, but another URL needs the header again.
     #[command(after_help = "Example:\n  paycore webhook set acc_shop https://shop.example/paycore")]
     Set(Set),
     /// Show the endpoint, its latest deliveries and why any failed
@@ -39,7 +39,7 @@ enum Command {
     Secret(Read),
     /// Create new keys; the previous ones stay in use for 24 hours
     #[command(after_help = "Example:\n  paycore webhook rotate acc_shop")]
-    Rotate(Change),
+    Rotate(Rotate),
     /// Deliver past events again
     #[command(
         after_help = "Example:\n  paycore webhook replay acc_shop --after evt_0-1042-0-1766356000000"
@@ -61,6 +61,9 @@ pub(super) struct Set {
     /// Omit postings, which can delay a busy account's other events
     #[arg(long)]
     without_postings: bool,
+    /// Deliver postings again
+    #[arg(long, conflicts_with = "without_postings")]
+    clear_filter: bool,
     #[command(flatten)]
     header: HeaderFlags,
     #[command(flatten)]
@@ -75,6 +78,9 @@ pub(super) struct HeaderFlags {
     /// Read the header from a file, to keep it out of the shell history
     #[arg(long, value_name = "FILE", conflicts_with = "header")]
     header_file: Option<PathBuf>,
+    /// Remove the header
+    #[arg(long, conflicts_with_all = ["header", "header_file"])]
+    pub(super) clear_header: bool,
 }
 
 impl HeaderFlags {
@@ -97,6 +103,15 @@ pub(super) struct Change {
     account: String,
     #[command(flatten)]
     key: KeyArg,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Rotate {
+    #[command(flatten)]
+    change: Change,
+    /// Retire all earlier keys at once, because one has leaked
+    #[arg(long)]
+    revoke_old_keys: bool,
 }
 
 #[derive(Debug, clap::Args)]
@@ -132,12 +147,15 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 
 pub(super) fn set(args: &Set, context: &CliContext<'_>) -> Result<(), Failure> {
     let account = context.account(&args.account)?;
-    let filter = EventFilter::new(args.without_postings);
+    let request = if args.without_postings || args.clear_filter {
+        EndpointRequest::set_for(account, &args.url, EventFilter::new(args.without_postings))
+    } else {
+        EndpointRequest::set(account, &args.url)
+    };
     let request = match args.header.read()? {
-        Some((name, value)) => {
-            EndpointRequest::set_with_header(account, &args.url, filter, (&name, &value))
-        }
-        None => EndpointRequest::set_for(account, &args.url, filter),
+        Some((name, value)) => request.with_header(Some((&name, &value))),
+        None if args.header.clear_header => request.with_header(None),
+        None => request,
     };
     change("webhook set", &request, &args.account, &args.key, context)
 }
@@ -151,9 +169,11 @@ pub(super) fn stop(args: &Change, context: &CliContext<'_>) -> Result<(), Failur
     change("webhook stopped", &request, &args.account, &args.key, context)
 }
 
-pub(super) fn rotate(args: &Change, context: &CliContext<'_>) -> Result<(), Failure> {
-    let request = EndpointRequest::rotate(context.account(&args.account)?);
-    change("keys rotated", &request, &args.account, &args.key, context)
+pub(super) fn rotate(args: &Rotate, context: &CliContext<'_>) -> Result<(), Failure> {
+    let Change { account, key } = &args.change;
+    let make =
+        if args.revoke_old_keys { EndpointRequest::revoke_keys } else { EndpointRequest::rotate };
+    change("keys rotated", &make(context.account(account)?), account, key, context)
 }
 
 pub(super) fn replay(args: &Replay, context: &CliContext<'_>) -> Result<(), Failure> {

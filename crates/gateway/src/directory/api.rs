@@ -7,7 +7,7 @@ use std::time::Duration;
 use access::ApiKey;
 use access::keyring::Scope;
 use ledger::TenantId;
-use ledger::directory::Name;
+use ledger::directory::{Name, Record};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -189,6 +189,22 @@ impl DirectoryApi {
     }
 }
 
+/// Completes a request with the tenant's current label and rate.
+fn keep_omitted(request: &mut v1::PutTenantRequest, directory: &ledger::Directory) {
+    if let Some(sent) = &mut request.tenant
+        && let Some(Record::Tenant(known)) = directory.get(&Name::Tenant(TenantId(sent.tenant)))
+    {
+        if sent.label.is_empty() {
+            sent.label.clone_from(&known.label);
+        }
+        if sent.rate.is_none() && !request.clear_rate {
+            sent.rate = known
+                .rate
+                .map(|(requests_per_second, burst)| v1::RequestRate { requests_per_second, burst });
+        }
+    }
+}
+
 #[tonic::async_trait]
 impl Directory for DirectoryApi {
     async fn get_directory(
@@ -229,7 +245,10 @@ impl Directory for DirectoryApi {
         &self,
         call: Request<v1::PutTenantRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.change(&self.operator(&call)?, &call).await
+        let (grant, mut call) = (self.operator(&call)?, call);
+        self.api.follower.look(deadline::of_call(call.metadata())).await?;
+        keep_omitted(call.get_mut(), &self.api.follower.known());
+        self.change(&grant, &call).await
     }
 
     async fn set_tenant_isolation(

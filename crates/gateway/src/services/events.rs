@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use access::{Callbacks, EndpointKeys};
 use futures::{Stream, StreamExt, stream};
-use ledger::{Currency, Order, Rejection, TenantId};
-use products::endpoint::Body;
+use ledger::{Currency, Feature, Order, Rejection, TenantId};
+use products::endpoint::{Body, Clear};
 use runtime::{Instant, sleep};
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
@@ -24,7 +24,7 @@ use wire::proto::v1;
 use wire::proto::v1::events_server::Events;
 use wire::status::{self, GatewayLimit};
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::auth::{Access, Grant};
 use crate::reads::Reads;
 use crate::write::{Caller, WriteResult};
@@ -194,9 +194,22 @@ impl Api {
         let code = account.posted.map(|money| money.currency_code).unwrap_or_default();
         let currency = Currency::from_code(&code).map_err(|why| status::rejection(&why, false))?;
         let index = account.position.map_or(0, |position| position.index);
-        let [make, set] = new.after(currency, index);
+        let clear = Clear { header: asked.clear_header, filter: asked.clear_filter };
+        let clear = self.explicit_clear(clear, caller.deadline).await?;
+        let [make, set] = new.after(currency, index, clear);
         self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?;
         Ok(self.writer.write(Ok(set), caller).await?)
+    }
+
+    /// `None` if the plain action serves. Below [`Feature::KeptSettings`], that one clears what it omits.
+    pub(super) async fn explicit_clear(
+        &self,
+        clear: Clear,
+        deadline: Instant,
+    ) -> Result<Option<Clear>, Status> {
+        let is_needed = clear != Clear::default()
+            && self.reads.has(Feature::KeptSettings, &[], deadline).await?;
+        Ok(is_needed.then_some(clear))
     }
 
     /// The signing and encryption keys of an account's webhook endpoint.
@@ -294,7 +307,11 @@ impl Events for Api {
         &self,
         call: Request<v1::RotateEndpointSecretRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
+        if asked.revoke_old_keys {
+            self.reads.require(Feature::GuardedRotations, caller.deadline).await?;
+        }
+        respond(self.writer.write(grant.read(asked), caller).await)
     }
 
     async fn replay_events(

@@ -108,9 +108,8 @@ impl Feed for Api {
         &self,
         call: Request<v1::RotateTenantEndpointSecretRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let ((grant, caller), key) =
-            (self.authorize_write(&call)?, &call.get_ref().idempotency_key);
-        self.tenant_endpoint(&grant, &caller).rotate(key).await.map(Response::new)
+        let (grant, caller) = self.authorize_write(&call)?;
+        self.tenant_endpoint(&grant, &caller).rotate(call.get_ref()).await.map(Response::new)
     }
 
     async fn replay_tenant_events(

@@ -1,12 +1,12 @@
 //! Changes and reads the parts of a tenant's webhook endpoint. [`products::endpoint::tenant`] explains them.
 
 use futures::future::try_join_all;
-use ledger::{Order, Rejection, Slot};
+use ledger::{Feature, Order, Rejection, Slot};
 use products::endpoint::tenant::{PartAction, part_id};
-use products::endpoint::{Action, Body};
+use products::endpoint::{Action, Body, Clear};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{Intent, tenant_endpoint as convert};
+use wire::convert::{Intent, check_event_types, tenant_endpoint as convert};
 use wire::proto::v1;
 
 use super::events::hide_path;
@@ -46,8 +46,20 @@ impl TenantEndpoint<'_> {
         let check = |url: &str| callbacks.check(url);
         let encrypt = |endpoint, value: &str| callbacks.encrypt_header(endpoint, value);
         let settings = convert::settings(request, self.grant.tenant, check, encrypt);
-        let action = Action::Part(PartAction::Set(settings.map_err(refused)?));
+        let settings = settings.map_err(refused)?;
+        let checked = check_event_types(&settings.types);
+        let clear = Clear { header: request.clear_header, filter: request.clear_filter };
+        let action = Action::Part(match self.api.explicit_clear(clear, self.deadline).await? {
+            Some(clear) => PartAction::SetAndClear(settings, clear),
+            None => PartAction::Set(settings),
+        });
         let set = self.intent(Slot::of(0), Some(&request.idempotency_key), &action)?;
+        // A key keeps the outcome that it has (A4).
+        if let Err(unknown) = checked
+            && !self.api.reads.is_known(&set.request.scoped_key(), self.deadline).await?
+        {
+            return Err(refused(unknown));
+        }
         self.create(Slot::of(0), &request.url).await?;
         self.change(set).await
     }
@@ -56,8 +68,17 @@ impl TenantEndpoint<'_> {
         self.change(self.intent(Slot::of(0), Some(key), &Action::Stop)?).await
     }
 
-    pub(super) async fn rotate(&self, key: &str) -> Result<v1::Posted, Status> {
-        self.change(self.intent(Slot::of(0), Some(key), &Action::Rotate)?).await
+    pub(super) async fn rotate(
+        &self,
+        request: &v1::RotateTenantEndpointSecretRequest,
+    ) -> Result<v1::Posted, Status> {
+        let action = if request.revoke_old_keys {
+            self.api.reads.require(Feature::GuardedRotations, self.deadline).await?;
+            Action::Revoke
+        } else {
+            Action::Rotate
+        };
+        self.change(self.intent(Slot::of(0), Some(&request.idempotency_key), &action)?).await
     }
 
     pub(super) async fn replay(

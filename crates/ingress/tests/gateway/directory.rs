@@ -130,7 +130,7 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     let show = || with_key(&shop, v1::GetDirectoryRequest {});
     assert_eq!(refused(directory.get_directory(show()).await), denied);
     let tenant = Some(v1::Tenant { tenant: 7, ..Default::default() });
-    let put = v1::PutTenantRequest { idempotency_key: "t".into(), tenant };
+    let put = v1::PutTenantRequest { idempotency_key: "t".into(), tenant, clear_rate: false };
     assert_eq!(refused(directory.put_tenant(with_key(&shop, put)).await), denied);
     let key = v1::CreateApiKeyRequest::default();
     assert_eq!(refused(directory.create_api_key(with_key(&shop, key)).await), denied);
@@ -290,7 +290,11 @@ async fn a_tenants_rate_holds_as_soon_as_it_is_put() {
     let shop = guarded.made("shop", 7, v1::ApiKeyScope::Tenant).await;
     let rate = Some(v1::RequestRate { requests_per_second: 1, burst: 2 });
     let tenant = v1::Tenant { tenant: 7, label: "shop".into(), rate };
-    let put = v1::PutTenantRequest { idempotency_key: "t".into(), tenant: Some(tenant) };
+    let put = v1::PutTenantRequest {
+        idempotency_key: "t".into(),
+        tenant: Some(tenant),
+        clear_rate: false,
+    };
     guarded.directory().put_tenant(guarded.asked(put)).await.unwrap();
     let mut payments = guarded.cluster.client.clone();
     let mut limited = false;

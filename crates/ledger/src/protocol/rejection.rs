@@ -1057,6 +1057,21 @@ generate::rejections! {
             /// When the earlier correction is 24 hours old.
             until: Time,
         },
+        #[code("DISPUTE_OPEN", 770, PRECONDITION)]
+        #[error("the line has an open dispute, whose outcome changes what there is to forgive")]
+        #[action("Uphold or reject the line's disputes, then use a new idempotency key.")]
+        DisputeOpen,
+        #[code("ROTATION_IN_PROGRESS", 771, PRECONDITION)]
+        #[error("the endpoint's keys were rotated in the last day, and its receiver may still use the previous ones")]
+        #[action("Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key.")]
+        RotationInProgress {
+            /// When the previous keys retire.
+            until: Time,
+        },
+        #[code("HEADER_OMITTED", 772, PRECONDITION)]
+        #[error("header: missing; the endpoint has one, which is never sent to another URL")]
+        #[action("Send the header for the new URL, or `clear_header`, with a new idempotency key.")]
+        HeaderOmitted,
     }
 }
 

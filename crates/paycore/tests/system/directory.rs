@@ -73,7 +73,9 @@ fn the_directory_survives_a_restart_of_every_process() {
     let mut guarded = Guarded::start(3);
     let root = guarded.root.clone();
     let shop = guarded.done("keys new --tenant 7 --scope tenant --name shop", &root);
-    guarded.done("tenants put 7 --label shop --requests-per-second 1000 --burst 2000", &root);
+    guarded.done("tenants put 7 --requests-per-second 1000 --burst 2000", &root);
+    guarded.done("tenants put 7 --label shop", &root);
+    assert!(guarded.done("directory show", &root).contains("shop · 1000/s, burst 2000"));
     let open = "account open --currency CNY --opening 100.00 --tenant 7 -o json";
     let opened: Value = serde_json::from_str(&guarded.done(open, &root)).unwrap();
     let till = opened["account"].as_str().unwrap().to_owned();

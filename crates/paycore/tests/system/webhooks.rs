@@ -253,12 +253,22 @@ fn a_header_is_sent_but_never_stored_or_shown() {
     sdk.runtime.block_on(sdk.client.change_endpoint(&request)).unwrap();
     cluster.json(&format!("webhook rotate {}", shop.id));
     assert_eq!(next_header().unwrap(), longest);
+    for (words, code) in [
+        (format!("webhook rotate {}", shop.id), "ROTATION_IN_PROGRESS"),
+        (format!("webhook set {} {url}other", shop.id), "HEADER_OMITTED"),
+    ] {
+        assert!(cluster.run(&words).2.contains(code), "{words}");
+    }
+    cluster.json(&format!("webhook rotate {} --revoke-old-keys", shop.id));
+    let keys = cluster.json(&format!("webhook secret {}", shop.id));
+    assert_eq!(keys["signing_secrets"].as_array().unwrap().len(), 1);
 
     std::fs::write(cluster.home.path().join("header"), "Authorization: hunter:file\r\n").unwrap();
     for (flags, expected) in [
         ("--header Authorization:hunter-flag", Some("hunter-flag")),
         ("--header-file header", Some("hunter:file")),
-        ("", None),
+        ("", Some("hunter:file")),
+        ("--clear-header", None),
     ] {
         cluster.json(&format!("webhook set {} {url} {flags}", shop.id));
         assert_eq!(next_header().as_deref(), expected);

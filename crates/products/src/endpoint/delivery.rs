@@ -6,13 +6,18 @@ use bincode::{Decode, Encode};
 use ledger::{EventId, Feature, Time};
 use siphasher::sip::SipHasher13;
 
-use super::{AGAIN_S, AT_ONCE, Action, Body, Delivery, LATE_MAX, LOG_MAX, Late, State};
+use super::{AGAIN_S, AT_ONCE, Action, Body, Delivery, LATE_MAX, LOG_MAX, Late, RETRY_DAYS, State};
 
 /// Jitter lengthens each wait by up to this much, so that events that failed together spread out.
 pub const JITTER_PERCENT_MAX: u64 = 20;
 
 /// The longest pause that a receiver may request, in seconds.
 const PAUSE_S_MAX: u32 = 24 * 60 * 60;
+
+const DAY_S: u64 = 24 * 60 * 60;
+
+/// The count of attempts stops here, so that all daily retries share one queue of the backlog.
+const TRIES_MAX: u8 = 16;
 
 const OK: std::ops::RangeInclusive<u16> = 200..=299;
 const GONE: u16 = 410;
@@ -75,13 +80,16 @@ pub struct Recorded {
     pub given_up: Vec<EventId>,
     /// The retries for which the body has no room. `None` below feature level 3.
     pub(super) overflow: Option<Vec<Late>>,
+    retries_daily: bool,
 }
 
 impl Body {
     /// Records the round that an action reports. `None` if there is none, or it is empty or outdated.
     pub fn record(&mut self, action: &Action, now: Time, level: u32) -> Option<Recorded> {
         let overflow = Feature::WebhookBacklog.is_on_at(level).then(Vec::new);
-        let mut recorded = Recorded { accepted: 0, failed: 0, given_up: Vec::new(), overflow };
+        let retries_daily = Feature::LongRetries.is_on_at(level);
+        let mut recorded =
+            Recorded { accepted: 0, failed: 0, given_up: Vec::new(), overflow, retries_daily };
         #[expect(clippy::wildcard_enum_match_arm, reason = "most actions report no round")]
         match action {
             Action::Sent { round, attempts } if *round == self.round && !attempts.is_empty() => {
@@ -139,9 +147,13 @@ impl Body {
         let is_accepted = OK.contains(&status);
         let count = if is_accepted { &mut recorded.accepted } else { &mut recorded.failed };
         *count = count.saturating_add(1);
-        let again = AGAIN_S.get(usize::from(tries).saturating_sub(1)).filter(|_| !is_accepted);
+        let is_recent = now < event.at.plus_ms(const { RETRY_DAYS * DAY_S * 1_000 });
+        let daily = (recorded.retries_daily && is_recent).then_some(&DAY_S);
+        let again = AGAIN_S.get(usize::from(tries).saturating_sub(1)).or(daily);
+        let again = again.filter(|_| !is_accepted);
         if let Some(again_s) = again {
             let next = now.plus_ms(adjust(again_s.saturating_mul(1_000)));
+            let tries = tries.min(TRIES_MAX);
             // Below level 3 there is always room: a round has no more new events than fit.
             if self.late.len() < LATE_MAX {
                 self.late.push(Late { event, tries, next });

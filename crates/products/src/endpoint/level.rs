@@ -3,6 +3,7 @@
 use ledger::Feature;
 use ledger::directory::LEVEL_FIRST;
 
+use super::tenant::PartAction;
 use super::{Action, NewEndpoint, Terms};
 use crate::feature::Leveled;
 
@@ -26,6 +27,10 @@ impl Leveled for Action {
             | Self::Replay(..)
             | Self::Sent { .. }
             | Self::SetWithoutPostings(..) => LEVEL_FIRST,
+            Self::SetAndClear { .. } | Self::Part(PartAction::SetAndClear(..)) => {
+                Feature::KeptSettings.level()
+            }
+            Self::Revoke => Feature::GuardedRotations.level(),
             Self::SetWithHeader { .. } | Self::Record(..) | Self::Part(_) => {
                 Feature::WebhookOptions.level()
             }

@@ -26,7 +26,7 @@ pub use backlog::{GivenUp, Load, RetryPage, RetryQueue};
 pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Recorded, Round};
 pub use lane::{Lane, Task, Wanted};
 pub(crate) use order::Endpoints;
-pub use order::{Action, NewEndpoint, Terms, begins_after};
+pub use order::{Action, Clear, NewEndpoint, Terms, begins_after};
 pub use types::{TYPES_MAX, Types};
 
 pub const URL_BYTES_MAX: usize = 512;
@@ -47,11 +47,14 @@ pub const LOG_MAX: usize = 32;
 /// Maximum new events in one round.
 pub const AT_ONCE: usize = 32;
 
-/// Seconds between attempts, as for WeChat Pay's callbacks: 24 hours in all. After the last attempt
-/// an event is given up.
+/// Seconds between the first attempts, as for WeChat Pay's callbacks: 24 hours in all.
 pub const AGAIN_S: [u64; 15] = [
     15, 15, 30, 180, 600, 1_200, 1_800, 1_800, 1_800, 3_600, 10_800, 10_800, 10_800, 21_600, 21_600,
 ];
+
+/// After [`AGAIN_S`], an event is retried daily until it is this old. That outlasts a holiday, and
+/// bounds the work for a receiver that never returns.
+pub const RETRY_DAYS: u64 = 30;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {

@@ -54,7 +54,8 @@ pub fn begins_after(index: u64) -> [u8; 32] {
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// Sets the URL and starts deliveries, which resume where they stopped.
+    /// Sets the URL and starts deliveries, which resume where they stopped. With
+    /// [`Feature::KeptSettings`], it keeps the filter and the header.
     Set(String),
     Stop,
     /// Rotates the signing secret.
@@ -83,6 +84,30 @@ pub enum Action {
     RecordRetries(Round),
     /// Brings stored retries that are due into the body. Only shard leaders send it.
     Load(Load),
+    /// Rotates the secret, and retires all earlier ones at once.
+    Revoke,
+    /// As [`Self::SetWithHeader`], and removes settings that it omits.
+    SetAndClear {
+        url: String,
+        without_postings: bool,
+        header: Option<Header>,
+        clear: Clear,
+    },
+}
+
+/// Which of the settings that a change omits it removes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Clear {
+    pub header: bool,
+    pub filter: bool,
+}
+
+impl Clear {
+    /// What an action removes that does not say.
+    pub(super) fn implied(present: Present<'_>) -> Self {
+        let replaces = !present.has(Feature::KeptSettings);
+        Self { header: replaces, filter: replaces }
+    }
 }
 
 impl Terms {
@@ -138,7 +163,40 @@ impl Body {
         })
     }
 
-    /// Replaces all settings, so that a credential never follows the endpoint to another URL.
+    /// The header after a change. A credential never follows the endpoint to another URL.
+    pub(super) fn next_header(
+        &self,
+        url: &str,
+        sent: Option<Header>,
+        clear: Clear,
+    ) -> Result<Option<Header>, Rejection> {
+        if sent.is_some() || clear.header || self.header.is_none() {
+            Ok(sent)
+        } else if url == self.url {
+            Ok(self.header.clone())
+        } else {
+            Err(Rejection::HeaderOmitted)
+        }
+    }
+
+    fn change(
+        &mut self,
+        url: String,
+        without_postings: bool,
+        header: Option<Header>,
+        clear: Clear,
+    ) -> Result<(), Rejection> {
+        let header = self.next_header(&url, header, clear)?;
+        self.set(url, without_postings || (self.without_postings && !clear.filter), header)
+    }
+
+    /// Starts a new secret. The previous one stays in use until `old_until`.
+    fn rotate(&mut self, old_until: Time) {
+        (self.secret, self.old_until) = (self.secret.wrapping_add(1), old_until);
+        self.revise();
+    }
+
+    /// Replaces all settings.
     pub(super) fn set(
         &mut self,
         url: String,
@@ -264,22 +322,26 @@ fn ask(
         let pages = body.backlog.store(order.id, overflow);
         return Ok(pages.into_iter().fold(body.step(present), Step::with));
     }
+    let implied = Clear::implied(present);
     match action {
-        Action::Set(url) => body.set(url, false, None)?,
-        Action::SetWithoutPostings(url) => body.set(url, true, None)?,
+        Action::Set(url) => body.change(url, false, None, implied)?,
+        Action::SetWithoutPostings(url) => body.change(url, true, None, implied)?,
         Action::SetWithHeader { url, without_postings, header } => {
-            body.set(url, without_postings, Some(header))?;
+            body.change(url, without_postings, Some(header), implied)?;
         }
-        Action::Part(action) => body.act_as_part(action)?,
+        Action::SetAndClear { url, without_postings, header, clear } => {
+            body.change(url, without_postings, header, clear)?;
+        }
+        Action::Part(action) => body.act_as_part(action, implied)?,
         Action::Stop => {
             body.state = State::Off;
             body.revise();
         }
-        Action::Rotate => {
-            body.secret = body.secret.wrapping_add(1);
-            body.old_until = now.plus_ms(OLD_SECRET_MS);
-            body.revise();
+        Action::Rotate if now < body.old_until && present.has(Feature::GuardedRotations) => {
+            return Err(Rejection::RotationInProgress { until: body.old_until });
         }
+        Action::Rotate => body.rotate(now.plus_ms(OLD_SECRET_MS)),
+        Action::Revoke => body.rotate(Time(0)),
         Action::Replay(after) => {
             body.after = body.after.min(after);
             body.late.retain(|late| late.event.place <= body.after);

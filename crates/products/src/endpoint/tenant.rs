@@ -7,7 +7,7 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountKind, EventId, Order, OrderId, Rejection, Sequence, Slot, TenantId, Time};
 
-use super::{Body, Header, State, Types};
+use super::{Body, Clear, Header, State, Types};
 
 /// Distinguishes these ids from those of accounts' endpoints, which are hashes.
 const ID_MARK: u128 = 0x7465_6e61_6e74 << 80;
@@ -56,7 +56,7 @@ pub struct Shared {
 /// The actions that only a part takes.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum PartAction {
-    /// Replaces the primary's settings, and starts deliveries.
+    /// Changes the primary's settings as [`super::Action::Set`] does, and starts deliveries.
     Set(Settings),
     /// Brings another part up to date.
     Copy(Shared),
@@ -69,6 +69,8 @@ pub enum PartAction {
         /// The last position that it looked at.
         to: Sequence,
     },
+    /// As [`Self::Set`], and removes settings that it omits.
+    SetAndClear(Settings, Clear),
 }
 
 impl Body {
@@ -94,10 +96,19 @@ impl Body {
         self.state = State::Off;
     }
 
-    pub(super) fn act_as_part(&mut self, action: PartAction) -> Result<(), Rejection> {
+    pub(super) fn act_as_part(
+        &mut self,
+        action: PartAction,
+        implied: Clear,
+    ) -> Result<(), Rejection> {
         let revision = self.part().ok_or(Rejection::InvalidCommand)?.revision;
         match action {
-            PartAction::Set(settings) => self.configure(settings, revision.saturating_add(1))?,
+            PartAction::Set(sent) => {
+                self.configure(self.complete(sent, implied)?, revision.saturating_add(1))?;
+            }
+            PartAction::SetAndClear(sent, clear) => {
+                self.configure(self.complete(sent, clear)?, revision.saturating_add(1))?;
+            }
             PartAction::Copy(shared) if shared.revision > revision => {
                 self.configure(shared.settings, shared.revision)?;
                 self.state = shared.state;
@@ -133,6 +144,14 @@ impl Body {
             Some(part) => event.place.position(event.at) <= part.position,
             None => event.place <= self.after,
         }
+    }
+
+    /// Adds the settings that a change keeps.
+    fn complete(&self, sent: Settings, clear: Clear) -> Result<Settings, Rejection> {
+        let header = self.next_header(&sent.url, sent.header, clear)?;
+        let kept = self.part().filter(|_| sent.types.patterns().is_empty() && !clear.filter);
+        let types = kept.map_or(sent.types, |part| part.types.clone());
+        Ok(Settings { url: sent.url, header, types })
     }
 
     fn configure(&mut self, settings: Settings, revision: u64) -> Result<(), Rejection> {

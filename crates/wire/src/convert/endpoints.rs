@@ -5,8 +5,8 @@ use ledger::{
     AccountId, Command, Currency, EventFilter, EventId, Key, Order, OrderId, TenantId, Time,
 };
 use products::endpoint::{
-    Action, Body, Delivery, DeliveryFailure, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, Header,
-    Late, State, Terms, URL_BYTES_MAX, begins_after,
+    Action, Body, Clear, Delivery, DeliveryFailure, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX,
+    Header, Late, State, Terms, URL_BYTES_MAX, begins_after,
 };
 
 use super::answers::timestamp;
@@ -115,16 +115,17 @@ impl NewEndpoint {
     /// The two requests, under the same key: create the endpoint if it is missing, and then set it.
     /// A new endpoint gets the events after log index `index`. `currency` is the account's.
     #[must_use]
-    pub fn after(self, currency: Currency, index: u64) -> [Intent; 2] {
+    pub fn after(self, currency: Currency, index: u64, clear: Option<Clear>) -> [Intent; 2] {
         let Self { key, tenant, account, url, without_postings, header } = self;
         let (order, seed) = (endpoint_of(tenant, account), begins_after(index));
         let terms = Terms { account, url: url.clone() }
             .encode_with(EventFilter::new(without_postings), header.as_ref());
         let make = Command::Make { order, currency, terms, seed };
-        let set = match header {
-            Some(header) => Action::SetWithHeader { url, without_postings, header },
-            None if without_postings => Action::SetWithoutPostings(url),
-            None => Action::Set(url),
+        let set = match (header, clear) {
+            (header, Some(clear)) => Action::SetAndClear { url, without_postings, header, clear },
+            (Some(header), None) => Action::SetWithHeader { url, without_postings, header },
+            (None, None) if without_postings => Action::SetWithoutPostings(url),
+            (None, None) => Action::Set(url),
         };
         let set = Command::Act { order, action: set.encode() };
         [make, set].map(|command| intent(key, tenant, command))
@@ -157,7 +158,8 @@ impl ToIntent for v1::StopEndpointRequest {
 
 impl ToIntent for v1::RotateEndpointSecretRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask(&self.idempotency_key, &self.account, context, |_| Some(Action::Rotate))
+        let action = if self.revoke_old_keys { Action::Revoke } else { Action::Rotate };
+        ask(&self.idempotency_key, &self.account, context, |_| Some(action))
     }
 }
 

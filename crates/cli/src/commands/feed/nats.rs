@@ -17,7 +17,7 @@ use wire::lists::FeedPart;
 use self::connection::{Connection, Servers};
 use self::interruption::Interruption;
 use self::publisher::Publisher;
-use super::{Selection, event_types};
+use super::Selection;
 use crate::commands::api_view::View;
 use crate::commands::context::CliContext;
 
@@ -75,7 +75,6 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
         return Box::pin(show_cursor(args, context)).await;
     }
     let (stream, subject, screen) = (&args.stream, &args.subject, context.screen());
-    event_types::warn_of_unknown(&args.selection.types, screen);
     let client = context.connect().await?;
     let mut nats = Connection::open(&args.servers).await?;
     let (mut pauses, mut has_started) = (PAUSES.build(), false);

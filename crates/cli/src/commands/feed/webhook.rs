@@ -25,8 +25,8 @@ pub(super) struct Args {
 enum Command {
     /// Send the tenant's events to a URL
     ///
-    /// A new endpoint receives events from now on. A stopped one also receives those that it missed. All earlier settings
-    /// are replaced.
+    /// A new endpoint receives events from now on. A stopped one also receives those that it missed. The filter and the header
+    /// are kept unless you change them, but another URL needs the header again.
     #[command(
         after_help = "Example:\n  paycore feed webhook set https://shop.example/paycore --type 'charge.*'"
     )]
@@ -39,7 +39,7 @@ enum Command {
     Secret,
     /// Create new keys; the previous ones stay in use for 24 hours
     #[command(after_help = "Example:\n  paycore feed webhook rotate")]
-    Rotate(Change),
+    Rotate(Rotate),
     /// Deliver past events again
     #[command(
         after_help = "Example:\n  paycore feed webhook replay --since 2026-12-01T00:00:00+08:00"
@@ -57,6 +57,15 @@ struct Change {
 }
 
 #[derive(Debug, clap::Args)]
+struct Rotate {
+    #[command(flatten)]
+    change: Change,
+    /// Retire all earlier keys at once, because one has leaked
+    #[arg(long)]
+    revoke_old_keys: bool,
+}
+
+#[derive(Debug, clap::Args)]
 struct Set {
     /// The receiver's public https URL
     #[arg(value_name = "URL")]
@@ -64,6 +73,9 @@ struct Set {
     /// Only events of this type, such as charge.paid or charge.*; may be repeated
     #[arg(long = "type", value_name = "TYPE")]
     types: Vec<String>,
+    /// Deliver all types again
+    #[arg(long, conflicts_with = "types")]
+    clear_filter: bool,
     #[command(flatten)]
     header: HeaderFlags,
     #[command(flatten)]
@@ -81,12 +93,19 @@ struct Replay {
 
 pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
     let result = match &args.command {
-        Command::Set(Set { url, types, header, change }) => {
-            super::event_types::warn_of_unknown(types, context.screen());
+        Command::Set(Set { url, types, clear_filter, header, change }) => {
+            let (clear_header, clear_filter) = (header.clear_header, *clear_filter);
             let header = header.read()?.map(|(name, value)| EndpointHeader { name, value });
             let (url, types) = (url.clone(), types.clone());
             context.change(&change.key, |client, idempotency_key| async move {
-                let request = SetTenantEndpointRequest { idempotency_key, url, types, header };
+                let request = SetTenantEndpointRequest {
+                    idempotency_key,
+                    url,
+                    types,
+                    header,
+                    clear_header,
+                    clear_filter,
+                };
                 client.set_tenant_endpoint(request).await
             })
         }
@@ -98,8 +117,12 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
             let (signing_secrets, sealing_keys) = (secret.signing, secret.sealing);
             context.screen().show(&SecretView { signing_secrets, sealing_keys })
         }),
-        Command::Rotate(change) => context.change(&change.key, |client, key| async move {
-            client.rotate_tenant_endpoint_secret(&key).await
+        Command::Rotate(rotate) => context.change(&rotate.change.key, |client, key| async move {
+            if rotate.revoke_old_keys {
+                client.revoke_tenant_endpoint_keys(&key).await
+            } else {
+                client.rotate_tenant_endpoint_secret(&key).await
+            }
         }),
         Command::Replay(Replay { since, change }) => {
             let since_time = Some(app::system_time(*since).into());

@@ -144,6 +144,7 @@ impl Reader {
     ) -> Result<Self, Status> {
         let types = Types::parse(&request.types);
         let types = types.map_err(|why| refused(Refusal::field("types", why)))?;
+        wire::convert::check_event_types(&types).map_err(refused)?;
         let shards = api.router.shards().count();
         let cursor = FeedCursor::start(request, grant.tenant, shards).map_err(refused)?;
         let place = api.watchers.admit(grant.tenant);

@@ -58,7 +58,7 @@ fn delivery() -> Operation {
         .request_body(Some(body.required(Some(Required::True)).build()))
         .response("2XX", Response::new("Delivered. The response body is ignored"))
         .response("410", Response::new("Deliveries stop until the endpoint is set again"))
-        .response("default", Response::new("The event is retried, up to 16 attempts in all. `Retry-After` is honoured"))
+        .response("default", Response::new("The event is retried for 30 days. `Retry-After` is honoured"))
         .build()
 }
 

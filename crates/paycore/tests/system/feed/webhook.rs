@@ -64,6 +64,11 @@ fn every_shard_delivers_the_wanted_types_under_one_secret() {
 
     // A stopped endpoint gets the events that it missed, even behind more filtered-out events than
     // one round reads.
+    cluster.json(&format!("feed webhook set {}", receiver.url));
+    assert_eq!(cluster.json("feed webhook show")["types"][0], "account.credited");
+    let (_, _, said) =
+        cluster.run(&format!("feed webhook set {} --type charge.payed", receiver.url));
+    assert!(said.contains("the nearest is charge.paid"), "{said}");
     cluster.json("feed webhook stop");
     let shown = cluster.json("feed webhook show");
     assert_eq!((&shown["state"], &shown["is_incomplete"]), (&"off".into(), &false.into()));

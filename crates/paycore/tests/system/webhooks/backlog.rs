@@ -185,6 +185,7 @@ fn the_tenant_and_the_operator_are_told_of_events_that_were_given_up() {
             None
         });
     }
+    cluster.json("clock advance 32d");
     for path in [format!("/v1/accounts/{shop}/endpoint").as_str(), "/v1/endpoint"] {
         await_count(&cluster, path, "given_up_count", COUNT);
     }

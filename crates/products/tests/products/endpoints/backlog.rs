@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ledger::Time;
 use ledger::directory::{LEVEL_2, LEVEL_3};
+use ledger::feature::{LEVEL_5, LEVEL_6};
 use products::endpoint::DeliveryResult;
 
 use super::*;
@@ -113,6 +114,22 @@ fn every_refused_event_has_its_whole_schedule_and_is_then_reported() {
     leader.run.act(&Action::Replay(given_up.oldest.place.before())).unwrap();
     leader.send_all(200);
     assert_eq!((leader.run.taken.len(), leader.run.body().given_up()), (420, None));
+}
+
+#[test]
+fn events_outlast_an_outage_of_days_and_are_given_up_after_a_month() {
+    for (level, days, taken) in [(LEVEL_5, 4, 0), (LEVEL_6, 4, 140), (LEVEL_6, 32, 0)] {
+        let mut leader = Leader::at_level(level);
+        leader.cause_events(140);
+        for _ in 0..days * 6 {
+            leader.send_all(503);
+            leader.run.pass(DAY_MS / 6);
+        }
+        leader.run.pass(2 * DAY_MS);
+        leader.send_all(200);
+        let given_up = leader.run.body().given_up().map_or(0, |it| it.count);
+        assert_eq!((leader.run.taken.len() as u64, given_up), (taken, 140 - taken), "{days} days");
+    }
 }
 
 #[test]

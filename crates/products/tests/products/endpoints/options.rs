@@ -2,6 +2,8 @@
 
 use ledger::batch::put_record;
 use ledger::directory::LEVEL_2;
+use ledger::feature::{LEVEL_5, LEVEL_6};
+use products::endpoint::Clear;
 use products::endpoint::{
     DeliveryFailure, DeliveryResult, HEADER_ENCRYPTED_BYTES_MAX, HEADER_NAME_BYTES_MAX, Header,
     Round, URL_BYTES_MAX,
@@ -94,6 +96,52 @@ fn a_pause_holds_back_every_event_until_it_ends_or_the_endpoint_is_set() {
     run.pass(60_000);
     run.act(&Action::Set("https://new.example/".to_owned())).unwrap();
     assert_eq!(run.attempts(&[0]).len(), 4);
+}
+
+fn at_level(level: u32) -> Run {
+    let mut run = Run::new();
+    run.world.ledger.start_at_level(level).unwrap();
+    run
+}
+
+#[test]
+fn a_second_rotation_waits_unless_it_revokes() {
+    let mut old = at_level(LEVEL_5);
+    old.act(&Action::Rotate).unwrap();
+    old.act(&Action::Rotate).unwrap();
+    assert_eq!(old.act(&Action::Revoke), Err(Rejection::InvalidCommand));
+
+    let mut run = at_level(LEVEL_6);
+    run.act(&Action::Rotate).unwrap();
+    let until = run.body().old_until;
+    assert_eq!(run.act(&Action::Rotate), Err(Rejection::RotationInProgress { until }));
+    run.pass(DAY_MS);
+    run.act(&Action::Rotate).unwrap();
+    run.act(&Action::Revoke).unwrap();
+    assert!(run.body().secret == 3 && run.body().old_until <= run.world.at);
+}
+
+#[test]
+fn a_change_keeps_what_it_omits_and_a_header_stays_with_its_url() {
+    let settings = |run: &Run| (run.body().header().is_some(), run.body().filter());
+    let set_twice = |level| {
+        let (mut run, url) = (at_level(level), "a".to_owned());
+        run.act(&Action::SetWithHeader { url, without_postings: true, header: header(40) })
+            .unwrap();
+        run.act(&Action::Set("a".to_owned())).unwrap();
+        run
+    };
+    assert_eq!(settings(&set_twice(LEVEL_5)), (false, EventFilter::All));
+
+    let mut run = set_twice(LEVEL_6);
+    assert_eq!(settings(&run), (true, EventFilter::WithoutPostings));
+    assert_eq!(run.act(&Action::Set("b".to_owned())), Err(Rejection::HeaderOmitted));
+    for (filter, left) in [(false, EventFilter::WithoutPostings), (true, EventFilter::All)] {
+        let (url, clear) = ("b".to_owned(), Clear { header: true, filter });
+        run.act(&Action::SetAndClear { url, without_postings: false, header: None, clear })
+            .unwrap();
+        assert_eq!(settings(&run), (false, left));
+    }
 }
 
 #[test]

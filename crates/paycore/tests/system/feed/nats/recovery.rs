@@ -19,12 +19,9 @@ fn a_new_stream_ignores_the_checkpoint_of_the_deleted_one() {
 
 #[test]
 #[ignore = "needs nats-server; run by `make full`"]
-fn a_misspelt_type_is_reported_and_skips_nothing() {
+fn a_misspelt_type_is_refused_and_skips_nothing() {
     let nats = Fixture::start("");
-    let feed = nats.feed("--type account.opend");
-    nats.wait_for("KV_paycore_feed", 1);
-    drop(feed);
-    assert!(nats.log().contains("the nearest is account.opened"), "{}", nats.log());
+    nats.assert_exits(nats.feed("--type account.opend"), "the nearest is account.opened");
     let _feed = nats.feed("--type account.opened");
     nats.wait_for("PAYCORE", 1);
 }

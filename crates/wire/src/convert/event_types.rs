@@ -1,7 +1,8 @@
-//! Warns of a `--type` that matches no event type. It is not an error, because the cluster may be newer than the CLI.
+//! The list of event types. A filter may name only these, because any other would match nothing in silence.
 
-use app::output::Screen;
 use products::endpoint::Types;
+
+use super::refusal::Refusal;
 
 /// Subjects, and the changes that each of them has.
 const TYPES: &[(&str, &str)] = &[
@@ -66,17 +67,18 @@ const TYPES: &[(&str, &str)] = &[
     ("unclaimed", "kept paid"),
 ];
 
-pub(super) fn warn_of_unknown(patterns: &[String], screen: &Screen) {
-    for pattern in patterns {
+/// Refuses a filter that names an unknown type.
+pub fn check_event_types(types: &Types) -> Result<(), Refusal> {
+    for pattern in types.patterns() {
         if let Some(nearest) = nearest_if_unknown(pattern) {
-            screen.warn(format_args!(
-                "--type {pattern} matches no known event type; the nearest is {nearest}"
-            ));
+            let why = format!("{pattern:?} matches no event type; the nearest is {nearest}");
+            return Err(Refusal::field("types", why));
         }
     }
+    Ok(())
 }
 
-/// Returns `None` for a malformed pattern, which the gateway rejects anyway.
+/// Returns `None` for a malformed pattern, which [`Types::parse`] refuses.
 fn nearest_if_unknown(pattern: &str) -> Option<String> {
     let filter = Types::parse(&[pattern.to_owned()]).ok()?;
     let mut known = Vec::new();
@@ -115,7 +117,7 @@ mod tests {
             let what = hex.as_bytes().chunks(2).map(byte).collect();
             let event = Event { order: OrderId::from_u128(1), at: Time(0), what };
             let account = (AccountId::from_u128(1), Currency::CNY);
-            types.push(wire::convert::event((EventId::default(), &event), account).r#type);
+            types.push(crate::convert::event((EventId::default(), &event), account).r#type);
         }
         assert!(types.iter().any(|name| name == "paycore.charge.paid.v1"));
         types.retain(|name| nearest_if_unknown(name).is_some());
