@@ -3,6 +3,7 @@
 
 pub(super) mod reads;
 mod servicing;
+mod settlements;
 
 use products::BusinessDate;
 use products::credit::order::History;
@@ -40,6 +41,7 @@ impl Api {
         let (grant, caller) = self.authorize_lender_or_tenant(call)?;
         let mut intent = grant.read(call.get_ref()).map_err(refused)?;
         let line = LineId::within(name, grant.context()).map_err(refused)?;
+        self.require_quote(&grant, &intent, caller.deadline).await?;
         self.writer.guard_sources(&mut intent, &caller).await?;
         let posted =
             self.write_with_consent(&grant, intent, line.account, password, caller).await?;
@@ -61,6 +63,14 @@ impl Api {
                 borrowers.push(&open.account);
             } else if let Operation::Correct(correction) = request {
                 self.require_correction(correction, deadline).await?;
+            } else if let Operation::Settle(settle) = request
+                && let Ok(intent) = grant.read(settle)
+            {
+                self.require_quote(grant, &intent, deadline).await?;
+            } else if let Operation::PayOff(pay_off) = request
+                && let Ok(intent) = grant.read(pay_off)
+            {
+                self.require_quote(grant, &intent, deadline).await?;
             } else if let Operation::Pay(pay) = request
                 && let Ok(new) = credit::new_purchase(pay, grant.context(), self.tariff)
             {

@@ -120,7 +120,7 @@ pub(super) enum Command {
         /// The plan's number
         #[arg(index = 2)]
         plan: u32,
-        /// The quoted price; a higher one is refused
+        /// The quoted price; a higher one is refused. Required if the product charges for repaying early
         #[arg(long, value_name = "AMOUNT")]
         at_most: Option<String>,
         #[command(flatten)]

@@ -15,7 +15,7 @@ pub(super) enum Command {
     /// Repay everything that a line owes, plans included
     #[command(after_help = "Example:\n  paycore credit pay-off acc_lin --quote")]
     PayOff {
-        /// Refuse if it costs more than this
+        /// The quoted price; a higher one is refused. Required if the product charges for repaying early
         #[arg(long, value_name = "AMOUNT")]
         at_most: Option<String>,
         #[command(flatten)]

@@ -25,7 +25,7 @@ pub(super) const BILLS: [&str; 10] = [
     "fees",
     "total",
     "minimum",
-    "unpaid",
+    "outstanding",
     "state",
 ];
 pub(super) const ACTIVITIES: [&str; 6] = ["date", "id", "kind", "amount", "state", "details"];
@@ -158,7 +158,7 @@ pub(super) fn bill_row(bill: &CreditBill) -> (Value, [String; 10]) {
         money(&bill.fees),
         money(&bill.total),
         money(&bill.minimum),
-        money(&bill.unpaid),
+        money(&bill.outstanding),
         word(&json, "state"),
     ];
     (json, cells)
@@ -202,12 +202,12 @@ pub(super) fn mark_row(mark: &CreditMark) -> (Value, [String; 5]) {
 
 pub(super) fn itemized(it: &ItemizedCreditBill) -> View {
     let bill = it.bill.clone().unwrap_or_default();
-    let (_, [number, issued, due, .., total, minimum, unpaid, state]) = bill_row(&bill);
+    let (_, [number, issued, due, .., total, minimum, _, state]) = bill_row(&bill);
     let parts = it.parts.iter().map(|part| {
         let kind = word(&to_json(part), "kind");
         [joined([kind, numbered("plan", part.plan)]), money(&part.amount)]
     });
-    let sums = [("total", total), ("minimum", minimum), ("unpaid", unpaid)];
+    let sums = [("total", total), ("minimum", minimum), ("unpaid", money(&bill.unpaid))];
     let sums = sums.map(|(label, amount)| [label.to_owned(), amount]);
     let mut lines = vec![format!("bill {number} of {issued} · due {due} · {state}")];
     if it.has_earlier_activities {

@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
             .map_err(|why| status::rejection(&why, false))
     }
 
-    async fn order(&self, id: OrderId, spendable: u64) -> Result<LineView, Status> {
+    pub(super) async fn order(&self, id: OrderId, spendable: u64) -> Result<LineView, Status> {
         let (order, log_time, position) =
             self.api.reads.order(self.context(), id, self.options()).await?;
         // Log time stands still while a shard is idle, but interest does not.

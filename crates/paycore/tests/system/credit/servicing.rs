@@ -53,6 +53,7 @@ fn a_purchase_on_another_shard_is_refunded_billed_disputed_and_paid_off() {
         ["fee", 69]
     ]);
     assert_eq!(amounts(&bill["parts"]), parts);
+    assert_eq!(bill["bill"]["outstanding"], bill["bill"]["total"], "the penalty is not its own");
     let items =
         json!([["purchase", 30_000], ["draw", 1_000], ["purchase", 9_000], ["refund", 5_000]]);
     assert_eq!(amounts(&bill["activities"]), items);
@@ -68,6 +69,7 @@ fn a_purchase_on_another_shard_is_refunded_billed_disputed_and_paid_off() {
     assert!(status == 400 && problem.to_string().contains("say why"), "{problem}");
     assert_eq!(send(&format!("{bought}:dispute"), "d-2", json!({"reason": "broken"})).0, 200);
     assert_eq!(read(&line)["disputes"][0]["decide_date"], "2027-03-15");
+    scene.fails("credit forgive me 1 --reason goodwill", "DISPUTE_OPEN");
     scene.json(&format!("credit uphold me {id} --reason broken"));
     scene.fails("credit rate me 0.07% --reason review", "RATE_ABOVE_CAP");
     let cases = json!([["dispute_upheld", 25_000], ["disputed", 25_000]]);
@@ -82,4 +84,18 @@ fn a_purchase_on_another_shard_is_refunded_billed_disputed_and_paid_off() {
     });
     assert_eq!(scene.line("owed"), 0);
     scene.json("audit");
+    a_charge_for_repaying_early_needs_a_quote(&scene);
+}
+
+fn a_charge_for_repaying_early_needs_a_quote(scene: &Scene) {
+    scene.json(
+        "tables publish credit.dear --effective 2027-02-20T00:00:00+08:00 --set early_settlement=all_fees_due",
+    );
+    scene.json("clock advance --to 2027-02-21");
+    scene.json("credit open me --product dear --limit 500 --decision app-2");
+    scene.json("credit pay me shop 30 --product dear --periods 3");
+    scene.fails("credit pay-off me --product dear", "charges for repaying early");
+    let settle = "credit settle me 1 --product dear --idempotency-key s-1";
+    scene.fails(settle, "charges for repaying early");
+    scene.json(&format!("{settle} --at-most 30.69"));
 }

@@ -156,6 +156,9 @@ impl Draft<'_> {
         reason: &str,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
+        if present.has(Feature::DisputesFirst) {
+            self.body.line.check_undisputed(decision)?;
+        }
         let is_guarded = present.has(Feature::GuardedCorrections);
         if is_guarded {
             self.body.line.check_within_debt(decision)?;

@@ -35,6 +35,16 @@ impl Line {
         }
     }
 
+    /// Checks that no debt is forgiven during a dispute. Upholding it would count as a refund, from
+    /// which the lender takes forgiven debt back.
+    pub(crate) fn check_undisputed(&self, decision: Decision) -> Result<(), Rejection> {
+        let forgives = matches!(
+            decision,
+            Decision::Credit(_) | Decision::CreditIncludingPaid(_) | Decision::SettleForLess(_)
+        );
+        if forgives && !self.disputes().is_empty() { Err(Rejection::DisputeOpen) } else { Ok(()) }
+    }
+
     fn unpaid_charges(&self) -> u64 {
         self.debts.sum(|item| !item.kind.is_principal())
     }

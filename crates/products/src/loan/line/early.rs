@@ -22,7 +22,9 @@ use super::debts::{FUTURE, Item, Kind};
 use super::plan::{Plan, principal};
 use super::refusal::{require, within};
 use super::timeline::Charges;
-use super::{Account, EarlySettlement, Funds, LineRefusal, Missing, Outcome, PlanEnd, share, sum};
+use super::{
+    Account, EarlySettlement, Funds, Line, LineRefusal, Missing, Outcome, PlanEnd, share, sum,
+};
 use crate::loan::schedule::{Model, Period, Terms};
 use crate::model::rate::{PPM, Rate};
 
@@ -43,6 +45,28 @@ impl Plan {
             Model::Annuity(rate, _) | Model::EqualPrincipal(rate, _) => {
                 share(lent_days, rate.ppm(), YEAR)
             }
+        }
+    }
+}
+
+impl Line {
+    /// Whether settling a plan, or all plans, costs more than the interest to the day.
+    #[must_use]
+    pub fn charges_for_settling(&self, only: Option<u32>) -> bool {
+        self.plans.iter().any(|(number, plan)| {
+            only.is_none_or(|only| only == *number)
+                && !plan.future.kind.bears_interest()
+                && self.rule_of(*number) != EarlySettlement::InterestToDate
+        })
+    }
+
+    fn rule_of(&self, number: u32) -> EarlySettlement {
+        let facts = &self.facts;
+        // The borrower has not agreed to the product's price for these.
+        if facts.imported.contains(&number) || facts.imposed.contains(&number) {
+            EarlySettlement::InterestToDate
+        } else {
+            self.options.early_settlement
         }
     }
 }
@@ -71,7 +95,7 @@ impl Outcome {
         if !before.is_empty() {
             self.plan(number)?.end = PlanEnd::SettledEarly;
             let principal = self.line.debts.sum(|item| is_own(item) && item.kind.is_principal());
-            self.charge_early(number, &plan, principal, &before, &[], self.rule_of(number));
+            self.charge_early(number, &plan, principal, &before, &[], self.line.rule_of(number));
             self.rebate(number);
         }
         let is_daily =
@@ -109,7 +133,7 @@ impl Outcome {
             *self.plan(number)? = Plan { terms, billed: 0, ..plan };
         }
         let after = self.line.schedule(number);
-        self.charge_early(number, &plan, amount, &before, &after, self.rule_of(number));
+        self.charge_early(number, &plan, amount, &before, &after, self.line.rule_of(number));
         let mut taken =
             self.line.debts.take_all(|item| item.bill == FUTURE && !item.kind.is_principal());
         taken.push((plan.future, amount));
@@ -126,16 +150,6 @@ impl Outcome {
             if !periods.is_empty() {
                 self.rebate(number);
             }
-        }
-    }
-
-    fn rule_of(&self, number: u32) -> EarlySettlement {
-        let facts = &self.line.facts;
-        // The borrower has not agreed to the product's price for these.
-        if facts.imported.contains(&number) || facts.imposed.contains(&number) {
-            EarlySettlement::InterestToDate
-        } else {
-            self.line.options.early_settlement
         }
     }
 

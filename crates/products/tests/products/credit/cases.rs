@@ -217,6 +217,25 @@ fn a_correction_pays_out_only_if_it_says_so() {
 }
 
 #[test]
+fn nothing_is_forgiven_during_a_dispute() {
+    let mut it = borrower();
+    let bought = it.shop(30_000, None, false).unwrap();
+    it.ask(&dispute(bought, Some(10_000))).unwrap();
+    it.scene.raise_level_to(LEVEL_5);
+    it.ask(&decide(Decision::Credit(100))).unwrap();
+    it.scene.raise_level_to(LEVEL_6);
+    for decision in
+        [Decision::Credit(200), Decision::CreditIncludingPaid(200), Decision::SettleForLess(200)]
+    {
+        assert_eq!(it.refused(&decide(decision)), "DISPUTE_OPEN");
+    }
+    it.ask(&decide(Decision::Uphold(bought.id))).unwrap();
+    let owed = it.owes();
+    it.ask(&decide(Decision::Credit(200))).unwrap();
+    assert_eq!(it.owes(), owed - 200);
+}
+
+#[test]
 fn the_same_correction_applies_once_in_a_day() {
     let mut it = partly_repaid();
     for decision in [Decision::Credit(100), Decision::WaiveIncludingPaid(100), Decision::Credit(50)]

@@ -52,6 +52,7 @@ impl LineView {
             {
                 bill.set_state(bill_state(end));
                 bill.end_date = date.to_string();
+                bill.outstanding = self.money(0);
                 (bill.unpaid, bill.unpaid_minimum) = (self.money(0), self.money(0));
             }
         }

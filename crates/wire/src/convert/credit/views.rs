@@ -37,6 +37,12 @@ impl LineView {
         Some(Self { order: order.id, id, currency: order.currency, body })
     }
 
+    /// As [`products::credit::line::Line::charges_for_settling`].
+    #[must_use]
+    pub fn charges_for_settling(&self, plan: Option<u32>) -> bool {
+        self.body.line.charges_for_settling(plan)
+    }
+
     /// See [`Body::offered`].
     pub fn offered(
         id: LineId,
@@ -123,6 +129,7 @@ impl LineView {
             number: bill.number,
             state: state.into(),
             due_date: bill.due.to_string(),
+            outstanding: self.money(bill.unpaid),
             unpaid: self.money(bill.payable),
             unpaid_minimum: self.money(bill.payable_minimum),
             ..Default::default()

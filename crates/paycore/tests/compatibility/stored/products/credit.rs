@@ -97,7 +97,11 @@ pub(super) fn finish(round: &StoredRound<'_>) {
     let principal = &round.recording.read(line)["principal"];
     assert_eq!(round.api().get(line)["principal"]["amount"], principal["amount"]);
     if round.api().get(&format!("{line}/plans/1"))["unbilled_periods"] != json!([]) {
-        round.call("open line", "/plans/1:settle", json!({}));
+        round.call(
+            "open line",
+            "/plans/1:settle",
+            json!({ "quoted": { "amount": 100_000_000, "currency": "CNY" } }),
+        );
     }
     round.call("open line", ":repay", json!({ "amount": cny(REPAYMENT) }));
     round.call("open line", ":close", json!({}));

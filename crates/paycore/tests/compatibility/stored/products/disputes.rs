@@ -48,7 +48,11 @@ pub(super) fn finish(round: &StoredRound<'_>) {
     round.call("disputed line", ":refuse-restructuring", json!({ "reason": "no proof" }));
     round.api().expect(line, "/principal/amount", UNDISPUTED - REFUNDED);
     let owed = round.api().get(line)["owed"]["amount"].as_i64().unwrap();
-    round.call("disputed line", ":pay-off", json!({}));
+    round.call(
+        "disputed line",
+        ":pay-off",
+        json!({ "quoted": { "amount": 100_000_000, "currency": "CNY" } }),
+    );
     round.await_gain("disputing borrower", -owed);
     round.api().expect(line, "/owed/amount", 0);
 }
