@@ -39,6 +39,7 @@ pub(crate) mod score;
 pub(crate) mod tariff;
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use ledger::directory::Name;
 use ledger::{AMOUNT_MAX, AccountId, Directory, TenantId, Time};
@@ -46,7 +47,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use self::parsed::Parsed;
+use self::parsed::parsed;
 use crate::model::calendar::{BusinessDate, MINUTES_A_DAY};
 use crate::model::rate::{Fee, Rate};
 use tariff::{DAY_MAX, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat};
@@ -144,9 +145,8 @@ impl Default for BankDays {
 }
 
 impl BankDays {
-    #[must_use]
-    pub fn at(directory: &Directory, now: Time) -> Self {
-        in_force(directory, BANK_DAYS, now).filter(Self::is_sound).unwrap_or_default()
+    fn at(directory: &Directory, now: Time) -> Rc<Self> {
+        in_force::<Self>(directory, BANK_DAYS, now).filter(|it| it.is_sound()).unwrap_or_default()
     }
 
     /// The value date of a payment made at a log time. Each day is checked against the table in
@@ -201,10 +201,7 @@ impl Default for Payments {
 impl Payments {
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
-        thread_local!(static LAST: Parsed<Payments> = const { Parsed::new() });
-        LAST.with(|it| it.in_force(directory, PAYMENTS, now))
-            .filter(Self::is_sound)
-            .unwrap_or_default()
+        sound_or_default(directory, PAYMENTS, now, Self::is_sound)
     }
 
     /// The daily limit for codes other than static ones.
@@ -249,7 +246,7 @@ impl Cost {
 impl Cards {
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
-        in_force(directory, CARDS, now).filter(Self::is_sound).unwrap_or_default()
+        sound_or_default(directory, CARDS, now, Self::is_sound)
     }
 
     #[must_use]
@@ -300,9 +297,24 @@ pub fn own_fee(directory: &Directory, tenant: TenantId, merchant: AccountId) -> 
 
 /// The version of a table in force. An unreadable one is ignored: [`check`] reports it when it is
 /// published.
-fn in_force<T: DeserializeOwned>(directory: &Directory, name: &str, now: Time) -> Option<T> {
+fn in_force<T: DeserializeOwned + 'static>(
+    directory: &Directory,
+    name: &str,
+    now: Time,
+) -> Option<Rc<T>> {
     let (_, _, content) = directory.table_at(name, now)?;
-    read(content).ok()
+    parsed(content)
+}
+
+fn sound_or_default<T: Clone + Default + DeserializeOwned + 'static>(
+    directory: &Directory,
+    name: &str,
+    now: Time,
+    is_sound: impl FnOnce(&T) -> bool,
+) -> T {
+    in_force::<T>(directory, name, now)
+        .filter(|it| is_sound(it))
+        .map_or_else(T::default, Rc::unwrap_or_clone)
 }
 
 /// Parses a JSON object. The derived deserializer alone would also accept an array, and read the

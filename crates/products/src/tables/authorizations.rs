@@ -3,8 +3,6 @@
 use ledger::{AMOUNT_MAX, Directory, Time};
 use serde::{Deserialize, Serialize};
 
-use super::parsed::Parsed;
-
 pub const AUTHORIZATIONS: &str = "authorizations";
 
 /// Limits on payments without the password, in minor units. Zero switches a method off.
@@ -33,10 +31,7 @@ impl Default for Authorizations {
 impl Authorizations {
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
-        thread_local!(static LAST: Parsed<Authorizations> = const { Parsed::new() });
-        LAST.with(|it| it.in_force(directory, AUTHORIZATIONS, now))
-            .filter(Self::is_sound)
-            .unwrap_or_default()
+        super::sound_or_default(directory, AUTHORIZATIONS, now, Self::is_sound)
     }
 
     pub(super) fn is_sound(&self) -> bool {

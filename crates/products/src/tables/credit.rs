@@ -1,6 +1,7 @@
 //! Credit products. Each is the table `credit.NAME`, and a line keeps the version that it was opened under.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use ledger::{Directory, Feature, Time};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -118,8 +119,8 @@ impl CreditProduct {
     /// The options of a product at a log time. `None` unless it is shipped or has a table in force.
     #[must_use]
     pub fn at(directory: &Directory, name: &str, now: Time) -> Option<Options> {
-        let published = super::in_force(directory, &format!("{CREDIT_PREFIX}{name}"), now);
-        let shipped = || Self::is_shipped(name).then(Self::default);
+        let published = super::in_force::<Self>(directory, &format!("{CREDIT_PREFIX}{name}"), now);
+        let shipped = || Self::is_shipped(name).then(Rc::<Self>::default);
         published
             .or_else(shipped)?
             .options(name, |feature| feature.is_on_at(directory.level()))
@@ -130,10 +131,9 @@ impl CreditProduct {
     #[must_use]
     pub fn policy_at(directory: &Directory, name: &str, now: Time) -> Option<(Policy, u64)> {
         let table = directory.table_at(&format!("{CREDIT_PREFIX}{name}"), now);
-        let table =
-            table.and_then(|(_, version, it)| Some((super::read::<Self>(it).ok()?, version)));
+        let table = table.and_then(|(_, version, it)| Some((super::parsed::<Self>(it)?, version)));
         let (published, version) =
-            table.map_or((None, 0), |(it, version)| (it.application, version));
+            table.map_or((None, 0), |(it, version)| (it.application.clone(), version));
         let policy = published.or_else(|| Self::defaults(name).application)?;
         (policy.is_open && policy.check().is_ok()).then_some((policy, version))
     }

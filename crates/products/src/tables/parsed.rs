@@ -2,44 +2,57 @@
 //!
 //! A result is reused only for the same content, so it does not matter what a thread has read before.
 
+use std::any::Any;
 use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::rc::Rc;
 
-use ledger::{Directory, Time};
 use serde::de::DeserializeOwned;
 
-/// The content that was last read, and its table unless it is malformed.
-pub(super) struct Parsed<T>(RefCell<(String, Option<T>)>);
+/// Room for two versions of each built-in table, and for some dozens of credit products.
+const KEPT_MAX: usize = 64;
 
-impl<T: Copy + DeserializeOwned> Parsed<T> {
-    pub(super) const fn new() -> Self {
-        Self(RefCell::new((String::new(), None)))
-    }
+/// A table's content, and the value that was read from it.
+type Kept = (Box<str>, Rc<dyn Any>);
 
-    /// The same as [`super::in_force`].
-    pub(super) fn in_force(&self, directory: &Directory, name: &str, now: Time) -> Option<T> {
-        self.read(directory.table_at(name, now)?.2)
-    }
+thread_local!(static KEPT: RefCell<VecDeque<Kept>> = const { RefCell::new(VecDeque::new()) });
 
-    fn read(&self, content: &str) -> Option<T> {
-        let mut last = self.0.borrow_mut();
-        if last.0 != content {
-            *last = (content.to_owned(), super::read(content).ok());
+/// The table with this content, unless it is malformed.
+pub(super) fn parsed<T: DeserializeOwned + 'static>(content: &str) -> Option<Rc<T>> {
+    KEPT.with_borrow_mut(|kept| {
+        if let Some((_, table)) =
+            kept.iter().find(|(it, table)| **it == *content && table.is::<T>())
+        {
+            return Rc::clone(table).downcast().ok();
         }
-        last.1
-    }
+        let table = Rc::new(super::read::<T>(content).ok()?);
+        let erased: Rc<dyn Any> = Rc::<T>::clone(&table);
+        kept.push_front((content.into(), erased));
+        kept.truncate(KEPT_MAX);
+        Some(table)
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tables::{Payments, read};
+    use crate::tables::{Cards, Payments, read};
 
     #[test]
-    fn the_result_depends_only_on_the_content() {
-        let parsed = Parsed::<Payments>::new();
-        let [one, two] = [1, 2].map(|max| format!(r#"{{"code_day_max_minor":{max}}}"#));
-        for content in ["", &one, &one, &two, "[]", &two, "", &one] {
-            assert_eq!(parsed.read(content), read(content).ok(), "{content}");
+    fn the_result_depends_only_on_the_content_and_the_type() {
+        let limits = (0..2 * KEPT_MAX).map(|max| format!(r#"{{"code_day_max_minor":{max}}}"#));
+        let contents: Vec<_> =
+            ["", "{}", "[]"].map(str::to_owned).into_iter().chain(limits).collect();
+        for content in contents.iter().chain(contents.iter().rev()) {
+            assert_eq!(parsed::<Payments>(content), read(content).ok().map(Rc::new), "{content}");
+            assert_eq!(parsed::<Cards>(content), read(content).ok().map(Rc::new), "{content}");
         }
+        assert_eq!(KEPT.with_borrow(VecDeque::len), KEPT_MAX);
+    }
+
+    #[test]
+    fn a_table_is_parsed_once() {
+        let [first, second] = ["{}"; 2].map(|content| parsed::<Cards>(content).unwrap());
+        assert!(Rc::ptr_eq(&first, &second));
     }
 }

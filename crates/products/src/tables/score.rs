@@ -127,8 +127,7 @@ impl Default for ScoreTable {
 impl ScoreTable {
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
-        let published = super::in_force::<Self>(directory, SCORE, now);
-        published.filter(|table| table.check().is_ok()).unwrap_or_default()
+        super::sound_or_default(directory, SCORE, now, |table: &Self| table.check().is_ok())
     }
 
     /// The weights of payment behaviour, compliance, social and assets.
