@@ -91,7 +91,7 @@ pub(super) fn make(
     write(&out.join("ca.pem"), &authority.pem(), 0o644)?;
     write(&out.join("ca.key"), &authority.key().serialize_pem(), 0o600)?;
     for holder in holders(topology) {
-        let key = KeyPair::generate().map_err(broken)?;
+        let key = new_key().map_err(broken)?;
         let certificate = certificate(&holder, &topology.name, &key, GOOD_FOR_DAYS, &authority)
             .map_err(broken)?;
         let (pem, secret) = (format!("{}.pem", holder.file), format!("{}.key", holder.file));
@@ -145,7 +145,7 @@ fn authority(
     // The CA signs only leaf certificates.
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    CertifiedIssuer::self_signed(params, KeyPair::generate()?)
+    CertifiedIssuer::self_signed(params, new_key()?)
 }
 
 /// A certificate for `key` that is valid for `days`, as PEM.
@@ -185,6 +185,11 @@ fn begun(name: &str, names: Vec<String>, days: u16) -> Result<CertificateParams,
     params.not_before = midnight(today.saturating_sub(Span::new().days(1)));
     params.not_after = midnight(today.saturating_add(Span::new().days(i32::from(days))));
     Ok(params)
+}
+
+/// rcgen's default is P-384, with which each handshake takes many times as long to sign.
+fn new_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]

@@ -9,7 +9,7 @@ use rcgen::{Issuer, KeyPair};
 use serde::Serialize;
 use x509_parser::extensions::GeneralName;
 
-use super::{GOOD_FOR_DAYS, Holder, broken, certificate, holders, write};
+use super::{GOOD_FOR_DAYS, Holder, broken, certificate, holders, new_key, write};
 use crate::commands::init::{parse_host, refresh_copies};
 use app::config::Topology;
 use app::exit::Failure;
@@ -81,7 +81,7 @@ pub(in crate::commands) fn run(args: &Args, invocation: &Invocation) -> Result<(
     let (pem_path, key_path) = (dir.join(format!("{name}.pem")), dir.join(format!("{name}.key")));
     add_hosts(&mut holder, &args.hosts, &pem_path)?;
     let is_key_new = !key_path.exists();
-    let key = if is_key_new { KeyPair::generate().map_err(broken)? } else { read_key(&key_path)? };
+    let key = if is_key_new { new_key().map_err(broken)? } else { read_key(&key_path)? };
     let pem = certificate(&holder, &topology.name, &key, *days, &issuer).map_err(broken)?;
     if is_key_new {
         write(&key_path, &key.serialize_pem(), 0o600)?;
