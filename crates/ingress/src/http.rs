@@ -18,7 +18,7 @@
 //! **Threads.** Everything runs on the thread that polls [`serve`]. actix-web's own server would
 //! start acceptor and worker threads, and each request would cross to the router's thread and back.
 //! Here connections are tasks of a `LocalSet` on their worker's thread, using actix's HTTP/1.1
-//! dispatcher and routing unchanged.
+//! dispatcher unchanged.
 //!
 //! Invariants:
 //! - Connections, request heads (actix's 128 KiB and 96 fields), bodies, concurrent batches and
@@ -45,6 +45,7 @@ mod metadata;
 mod openapi;
 mod outcome;
 mod pages;
+mod paths;
 mod payroll;
 mod personal_data;
 mod place;

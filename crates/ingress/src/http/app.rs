@@ -1,19 +1,24 @@
 //! The route table: the derived routes, and the few with handlers of their own.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::{Arc, LazyLock};
 
 use actix_web::body::MessageBody;
-use actix_web::dev::{ServiceFactory, ServiceRequest, ServiceResponse};
+use actix_web::dev::{
+    Service, ServiceFactory, ServiceRequest, ServiceResponse, fn_factory, fn_service,
+};
 use actix_web::http::Method;
 use actix_web::middleware::from_fn;
-use actix_web::web::{self, Data, ServiceConfig};
-use actix_web::{App, Error, HttpResponse, Resource, Route, guard};
+use actix_web::web::{self, Data};
+use actix_web::{App, Error, HttpRequest, Route, guard};
+use futures::future::{Either, ready};
 use transcode::Verb;
 use wire::convert::Refusal;
 
 use super::around::around;
 use super::batch::Batches;
+use super::paths::Paths;
 use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
@@ -23,8 +28,19 @@ use super::{
 use crate::Web;
 use crate::dispatch::Services;
 
-const BUSIEST: [&str; 4] =
-    ["/v1/transfers", "/v1/envelopes/{id}", "/v1/accounts/{id}", "/v1/envelopes/{id}:claim"];
+static PATHS: LazyLock<Paths> =
+    LazyLock::new(|| Paths::new(BTreeSet::from_iter(routes().map(|(_, path, _)| path))));
+
+type Handler = <Route as ServiceFactory<ServiceRequest>>::Service;
+
+/// The handlers of one path.
+#[derive(Default)]
+struct Resource {
+    get: Option<Handler>,
+    post: Option<Handler>,
+    /// For a `POST` that a device has signed.
+    signed: Option<Handler>,
+}
 
 pub(super) fn app(
     services: Services,
@@ -40,6 +56,11 @@ pub(super) fn app(
         InitError = (),
     >,
 > {
+    // Swagger UI would take every path below `/docs/`.
+    let is_browser = guard::fn_guard(|call| {
+        let path = call.head().uri.path();
+        path.starts_with("/docs/") && PATHS.find(path).is_none()
+    });
     App::new()
         .app_data(Data::new(Arc::clone(&services.api)))
         .app_data(Data::<Batches>::from(batches))
@@ -48,26 +69,83 @@ pub(super) fn app(
         .wrap(from_fn(around))
         .wrap(settings.cors())
         .app_data(Data::new(settings))
-        .configure(resources)
-        // Last, because it takes everything else below `/docs`.
-        .service(openapi::browser())
-        .default_service(web::to(not_found))
+        .service(web::scope("").guard(is_browser).service(openapi::browser()))
+        // actix's own router would try every path in turn.
+        .default_service(fn_factory(|| async {
+            let resources: Rc<[Resource]> = resources().await?.into();
+            Ok::<_, ()>(fn_service(move |request: ServiceRequest| {
+                match handler_of(&resources, &request) {
+                    Ok(handler) => Either::Left(handler.call(request)),
+                    Err(problem) => Either::Right(ready(Ok(request.error_response(problem)))),
+                }
+            }))
+        }))
 }
 
-fn resources(config: &mut ServiceConfig) {
+/// The template of the request's path, such as `/v1/holds/{id}:void`.
+pub(super) fn template(request: &HttpRequest) -> Option<&'static str> {
+    Some(PATHS.find(request.match_info().as_str())?.0.text)
+}
+
+/// The values of the parameters in the request's path, in order.
+pub(super) fn parameters(request: &HttpRequest) -> Vec<&str> {
+    let found = PATHS.find(request.match_info().as_str());
+    found.map(|(_, values)| values.iter().map(|(_, value)| value).collect()).unwrap_or_default()
+}
+
+/// The value of one parameter in the request's path, or an empty string.
+pub(super) fn parameter<'a>(request: &'a HttpRequest, name: &str) -> &'a str {
+    let found = PATHS.find(request.match_info().as_str());
+    found.and_then(|(_, values)| values.get(name)).unwrap_or_default()
+}
+
+fn handler_of<'a>(
+    resources: &'a [Resource],
+    request: &ServiceRequest,
+) -> Result<&'a Handler, Problem> {
+    let found = PATHS.find(request.match_info().as_str());
+    let resource = found.and_then(|(template, _)| resources.get(template.place));
+    let Resource { get, post, signed } = resource.ok_or(Refusal::RouteNotFound)?;
+    let handler = match *request.method() {
+        Method::GET | Method::HEAD => get.as_ref(),
+        Method::POST if request.headers().contains_key(wire::signature::HEADER) => signed.as_ref(),
+        Method::POST => post.as_ref(),
+        _ => None,
+    };
+    handler.ok_or_else(|| {
+        Problem::method_not_allowed(match (get, post) {
+            (Some(_), Some(_)) => "GET, HEAD, POST",
+            (Some(_), None) => "GET, HEAD",
+            (None, _) => "POST",
+        })
+    })
+}
+
+fn routes() -> impl Iterator<Item = (Verb, &'static str, Route)> {
     let derived =
         transcode::routes().iter().map(|route| (route.verb, route.path(), handler(route)));
-    let mut paths: BTreeMap<_, BTreeMap<Verb, Route>> = BTreeMap::new();
-    for (verb, path, handler) in derived.chain(handwritten()) {
-        // Paths are tried in turn: the busiest first, and a literal segment before a parameter.
-        let busy = BUSIEST.iter().position(|busy| *busy == path).unwrap_or(BUSIEST.len());
-        let rank = (busy, path.matches('{').count());
-        let other = paths.entry((rank, path)).or_default().insert(verb, handler);
+    derived.chain(handwritten())
+}
+
+/// In the order of [`PATHS`].
+async fn resources() -> Result<Vec<Resource>, ()> {
+    let mut resources = BTreeMap::<_, Resource>::new();
+    for (verb, path, route) in routes() {
+        let (resource, handler) =
+            (resources.entry(path).or_default(), route.new_service(()).await?);
+        let other = match verb {
+            Verb::Get => resource.get.replace(handler),
+            Verb::Post => {
+                let route =
+                    transcode::routes().iter().find(|it| it.verb == verb && it.path() == path);
+                let signed = web::to(move |call, body| signed::serve(route, call, body));
+                resource.signed = Some(signed.new_service(()).await?);
+                resource.post.replace(handler)
+            }
+        };
         assert!(other.is_none(), "two methods have the route {verb:?} {path}");
     }
-    for ((_, path), handlers) in paths {
-        config.service(resource(path, handlers));
-    }
+    Ok(resources.into_values().collect())
 }
 
 fn handler(route: &'static transcode::Route) -> Route {
@@ -111,38 +189,4 @@ fn handwritten() -> [(Verb, &'static str, Route); 18] {
         (Verb::Get, "/wallet/{id}", web::to(files::file)),
         (Verb::Get, "/wallet/settings.json", web::to(files::wallet_settings)),
     ]
-}
-
-/// A path, which answers other methods with 405 and `Allow`.
-fn resource(path: &str, handlers: BTreeMap<Verb, Route>) -> Resource {
-    let allow = match (handlers.contains_key(&Verb::Get), handlers.contains_key(&Verb::Post)) {
-        (true, true) => "GET, HEAD, POST",
-        (true, false) => "GET, HEAD",
-        (false, _) => "POST",
-    };
-    // No id contains a colon, so a suffix such as `:pay` is never parsed as part of an id.
-    let mut resource = web::resource(path.replace('}', ":[^/:]+}"));
-    if handlers.contains_key(&Verb::Post) {
-        let route =
-            transcode::routes().iter().find(|it| it.verb == Verb::Post && it.path() == path);
-        let is_signed = guard::fn_guard(|it| {
-            it.head().method == Method::POST
-                && it.head().headers.contains_key(wire::signature::HEADER)
-        });
-        resource = resource
-            .route(web::to(move |call, body| signed::serve(route, call, body)).guard(is_signed));
-    }
-    for (verb, handler) in handlers {
-        resource = resource.route(match verb {
-            Verb::Get => handler.guard(guard::Any(guard::Get()).or(guard::Head())),
-            // `guard::Post` would allocate a list of methods for every request.
-            Verb::Post => handler.guard(guard::fn_guard(|it| it.head().method == Method::POST)),
-        });
-    }
-    let refuse = move || async move { Err::<HttpResponse, _>(Problem::method_not_allowed(allow)) };
-    resource.default_service(web::to(refuse))
-}
-
-async fn not_found() -> Result<HttpResponse, Problem> {
-    Err(Refusal::RouteNotFound.into())
 }

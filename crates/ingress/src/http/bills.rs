@@ -54,7 +54,7 @@ async fn parts(id: Id, request: &HttpRequest) -> Result<(Call, Parts), Problem> 
         }
     };
     call.charge()?;
-    let date = request.match_info().get("date").unwrap_or_default().to_owned();
+    let date = super::app::parameter(request, "date").to_owned();
     let asked = v1::DownloadBillRequest { account: id.0, date, kind: kind.into() };
     if call.grant.token_kind().is_some() {
         let rule = guard::rule(&call.grant, &method)?;

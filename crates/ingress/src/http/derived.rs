@@ -64,7 +64,7 @@ impl Call {
         key: Option<String>,
         body: &[u8],
     ) -> Result<Decoded, Problem> {
-        let path: Vec<_> = self.request.match_info().iter().map(|(_, value)| value).collect();
+        let path = super::app::parameters(&self.request);
         let request = route.decode(&path, self.request.query_string(), key, body)?;
         self.charge()?;
         if let Some(first) = request.amounts.first() {

@@ -130,7 +130,7 @@ impl FromRequest for Id {
     type Future = Ready<Result<Self, Problem>>;
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
-        ready(Ok(Self(request.match_info().get("id").unwrap_or_default().to_owned())))
+        ready(Ok(Self(super::app::parameter(request, "id").to_owned())))
     }
 }
 

@@ -51,7 +51,7 @@ fn plain(call: &Call, route: &Route, collection: &str) -> Option<(String, bool)>
         "stale_ok=true" => true,
         _ => return None,
     };
-    let name = [collection, call.request.match_info().get("id")?].concat();
+    let name = [collection, super::app::parameter(&call.request, "id")].concat();
     guard::admits_read(&call.grant, &route.method, &name).then_some((name, stale_ok))
 }
 

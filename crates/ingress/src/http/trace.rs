@@ -44,7 +44,7 @@ pub(super) fn end<B: MessageBody>(trace: &Traced, answered: &mut ServiceResponse
 
 fn about(request: &HttpRequest) -> About {
     let (method, path) = (request.method().to_string(), request.path().to_owned());
-    let route = request.match_pattern().map_or_else(String::new, |pattern| route(&pattern));
+    let route = super::app::template(request).unwrap_or_default();
     let scheme = request.app_data::<Data<Scheme>>().map_or("http", |scheme| scheme.0);
     let name = format!("{method} {route}");
     let attributes = vec![
@@ -55,35 +55,4 @@ fn about(request: &HttpRequest) -> About {
         KeyValue::new("network.protocol.version", "1.1"),
     ];
     About { name, attributes }
-}
-
-/// Strips the regular expressions from a route: `/v1/holds/{id:[^/:]+}:void` becomes
-/// `/v1/holds/{id}:void`.
-fn route(pattern: &str) -> String {
-    let mut parts = pattern.split('{');
-    let mut route = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let (inner, rest) = part.split_once('}').unwrap_or((part, ""));
-        let name = inner.split_once(':').map_or(inner, |(name, _)| name);
-        route.extend(["{", name, "}", rest]);
-    }
-    route
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_route_has_no_patterns() {
-        for (pattern, expected) in [
-            ("/v1/accounts", "/v1/accounts"),
-            ("/v1/accounts/{id:[^/:]+}", "/v1/accounts/{id}"),
-            ("/v1/holds/{id:[^/:]+}:void", "/v1/holds/{id}:void"),
-            ("/docs/errors/{id}", "/docs/errors/{id}"),
-            ("/v1/accounts/{id:[^/:]+}/postings", "/v1/accounts/{id}/postings"),
-        ] {
-            assert_eq!(route(pattern), expected);
-        }
-    }
 }
