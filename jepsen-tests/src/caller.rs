@@ -261,6 +261,7 @@ fn failed(error: &Error, is_change: bool) -> End {
             NoEffect { rejected: is_change, replayed: *replayed, left: limits::left(error) }
         }
         Error::NotProposed { .. }
+        | Error::PartlyPaid { .. }
         | Error::NotConnected { .. }
         | Error::Unknown { .. }
         | Error::Refused { .. }

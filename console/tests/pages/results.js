@@ -29,7 +29,7 @@ test('Results: a returned leg is not shown as paid', async () => {
   const payer = await open('acc_splitter', 10_000);
   // Only a payee on another shard returns its leg. One on the payer's shard has the whole request rejected.
   let frozen;
-  for (let count = 0, error = ''; !error.includes('"RETURNED"'); count++) {
+  for (let count = 0, error = ''; !error.includes('"PARTLY_PAID"'); count++) {
     assert(count < 30, error);
     frozen = `acc_cold${count}`;
     await api(`${await open(frozen)}:freeze`, { scope: 'all', authority: 'risk' });

@@ -41,6 +41,7 @@ pub const MEANINGS: &[(u8, &str)] = &[
     (REJECTED, "The request was rejected."),
     (4, "The account or other object was not found."),
     (5, "The idempotency key was already used for a different request."),
+    (6, "A multi-leg transfer was paid in part."),
     (USAGE, "The command line is invalid."),
     (INTERNAL, "An internal error, or a node stopped because it cannot continue safely."),
     (IO, "A local file or socket failed."),
@@ -277,6 +278,10 @@ impl From<client::Error> for Failure {
                     has_minor_units,
                     ..Self::coded(code, format!("{message}{unit}{before}"))
                 }
+            }
+            client::Error::PartlyPaid { message, replayed, .. } => {
+                let before = if replayed { " (replayed)" } else { "" };
+                Self { exit, ..Self::coded(wire::split::PARTLY_PAID, format!("{message}{before}")) }
             }
             client::Error::NotProposed { code, message, .. } => {
                 Self { exit, ..Self::coded(code, format!("{message}; nothing was done")) }

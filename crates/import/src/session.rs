@@ -69,7 +69,9 @@ fn verdict(result: Result<Posted, Error>) -> Verdict {
             unheard(code, message, false)
         }
         Error::NotConnected { message } => unheard("NO_CONNECTION".to_owned(), message, false),
-        Error::Unknown { message } => unheard("OUTCOME_UNKNOWN".to_owned(), message, true),
+        Error::Unknown { message } | Error::PartlyPaid { message, .. } => {
+            unheard("OUTCOME_UNKNOWN".to_owned(), message, true)
+        }
         Error::Unreadable(what) => {
             let message = format!("the answer's {what} cannot be read");
             unheard("OUTCOME_UNKNOWN".to_owned(), message, true)

@@ -7,7 +7,7 @@ use tonic::Status;
 use wire::catalogue::{self, Kind};
 use wire::convert::FieldViolation;
 use wire::proto::v1;
-use wire::split::ReturnedSplit;
+use wire::split::{PARTLY_PAID, ReturnedSplit};
 use wire::status::DecodedStatus;
 
 use crate::connections::was_turned_away;
@@ -25,11 +25,21 @@ const EXIT_PROTOCOL: u8 = 76;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The ledger rejected the request. This is final for its idempotency key. Fix the cause and send a new request.
-    /// A multi-leg transfer with the code `RETURNED` may be paid in part: see [`Self::returned_split`] first.
     #[error("{code}: {message}")]
     Rejected {
         /// The error code.
         code: String,
+        /// A human-readable message.
+        message: String,
+        /// Machine-readable details.
+        metadata: Vec<(String, String)>,
+        /// Whether this is the stored outcome of an earlier request with the same key.
+        replayed: bool,
+    },
+    /// Some legs of a multi-leg transfer are paid, and [`Self::returned_split`] has those that came back. This is final for
+    /// its idempotency key.
+    #[error("PARTLY_PAID: {message}")]
+    PartlyPaid {
         /// A human-readable message.
         message: String,
         /// Machine-readable details.
@@ -83,6 +93,7 @@ impl Error {
             Self::Rejected { code, .. }
             | Self::NotProposed { code, .. }
             | Self::Refused { code, .. } => Some(code),
+            Self::PartlyPaid { .. } => Some(PARTLY_PAID),
             Self::Unknown { .. } => Some("OUTCOME_UNKNOWN"),
             Self::NotConnected { .. } | Self::Unreadable(_) => None,
         }
@@ -94,6 +105,7 @@ impl Error {
         match self {
             Self::Unknown { .. } => true,
             Self::Rejected { .. }
+            | Self::PartlyPaid { .. }
             | Self::NotProposed { .. }
             | Self::NotConnected { .. }
             | Self::Refused { .. }
@@ -109,7 +121,10 @@ impl Error {
                 catalogue::find(code).is_none_or(|entry| entry.retryable)
             }
             Self::NotConnected { .. } | Self::Unknown { .. } => true,
-            Self::Rejected { .. } | Self::Refused { .. } | Self::Unreadable(_) => false,
+            Self::Rejected { .. }
+            | Self::PartlyPaid { .. }
+            | Self::Refused { .. }
+            | Self::Unreadable(_) => false,
         }
     }
 
@@ -119,6 +134,7 @@ impl Error {
         match self {
             Self::NotProposed { retry_after, .. } => *retry_after,
             Self::Rejected { .. }
+            | Self::PartlyPaid { .. }
             | Self::NotConnected { .. }
             | Self::Unknown { .. }
             | Self::Refused { .. }
@@ -136,10 +152,12 @@ impl Error {
         })
     }
 
-    /// The legs of a multi-leg transfer that came back. The others stay paid, so resend only these.
+    /// The legs of a multi-leg transfer that came back, and those that stay paid.
     #[must_use]
     pub fn returned_split(&self) -> Option<ReturnedSplit> {
-        let Self::Rejected { metadata, .. } = self else { return None };
+        let (Self::Rejected { metadata, .. } | Self::PartlyPaid { metadata, .. }) = self else {
+            return None;
+        };
         ReturnedSplit::read(metadata)
     }
 
@@ -148,7 +166,7 @@ impl Error {
     pub fn exit_code(&self) -> u8 {
         let entry = self.code().and_then(catalogue::find);
         match self {
-            Self::Rejected { .. } | Self::Refused { .. } => {
+            Self::Rejected { .. } | Self::PartlyPaid { .. } | Self::Refused { .. } => {
                 entry.map_or(EXIT_REJECTED, |entry| entry.exit)
             }
             Self::NotProposed { .. } => entry.map_or(EXIT_TEMPORARY, |entry| entry.exit),
@@ -167,7 +185,10 @@ impl Error {
             Self::NotProposed { code, message, .. } | Self::Refused { code, message, .. } => {
                 Self::Unknown { message: format!("{code}: {message}") }
             }
-            Self::Rejected { .. } | Self::Unknown { .. } | Self::Unreadable(_) => self,
+            Self::Rejected { .. }
+            | Self::PartlyPaid { .. }
+            | Self::Unknown { .. }
+            | Self::Unreadable(_) => self,
         }
     }
 
@@ -185,9 +206,9 @@ impl Error {
         };
         let code = entry.code.to_owned();
         match entry.kind {
-            Kind::Rejection => {
+            Kind::Rejection | Kind::PartlyPaid => {
                 let replayed = metadata.iter().any(|(name, _)| name == wire::status::REPLAYED);
-                Self::Rejected { code, message, metadata, replayed }
+                Self::of_final(code, message, metadata, replayed)
             }
             Kind::NotProposed => Self::NotProposed { code, message, retry_after },
             Kind::Unknown => Self::Unknown { message },
@@ -199,12 +220,20 @@ impl Error {
         let pair = |(name, value): (&String, &String)| (name.clone(), value.clone());
         let mut metadata: Vec<_> = rejected.metadata.iter().map(pair).collect();
         metadata.sort();
-        Self::Rejected {
-            code: rejected.code.clone(),
-            message: rejected.message.clone(),
-            metadata,
-            replayed: rejected.replayed,
+        Self::of_final(rejected.code.clone(), rejected.message.clone(), metadata, rejected.replayed)
+    }
+
+    /// Goes by the metadata, because an older gateway calls a partly paid transfer `RETURNED`.
+    fn of_final(
+        code: String,
+        message: String,
+        metadata: Vec<(String, String)>,
+        replayed: bool,
+    ) -> Self {
+        if ReturnedSplit::read(&metadata).is_some_and(|split| split.is_partly_paid()) {
+            return Self::PartlyPaid { message, metadata, replayed };
         }
+        Self::Rejected { code, message, metadata, replayed }
     }
 
     pub(crate) fn of_failed(failed: &v1::Failed) -> Self {
@@ -265,6 +294,21 @@ mod tests {
             assert_eq!(one.exit_code(), refusal.entry().exit);
             assert!(!one.is_retryable() && !one.is_unknown());
         }
+    }
+
+    #[test]
+    fn an_older_gateways_partly_paid_transfer_is_no_rejection() {
+        let returned = |paid: &str| {
+            let metadata = [("returned_legs", "1"), ("paid_legs", paid)];
+            let metadata = metadata.map(|(name, legs)| (name.to_owned(), legs.to_owned())).into();
+            Error::of_rejected(&v1::Rejected {
+                code: "RETURNED".into(),
+                metadata,
+                ..Default::default()
+            })
+        };
+        assert_eq!((returned("0").code(), returned("0").exit_code()), (Some("PARTLY_PAID"), 6));
+        assert!(matches!(returned(""), Error::Rejected { .. }));
     }
 
     #[test]

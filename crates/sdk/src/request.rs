@@ -50,8 +50,8 @@ impl Request {
         }))
     }
 
-    /// A transfer of 1 to 64 legs, debited atomically. A leg that another shard cannot credit is refunded (`RETURNED`),
-    /// and the others stay paid: see [`crate::Error::returned_split`].
+    /// A transfer of 1 to 64 legs, debited atomically. A leg that another shard cannot credit is refunded,
+    /// and the others stay paid: see [`crate::Error::PartlyPaid`].
     /// `initiator` must be one of the debited accounts.
     #[must_use]
     pub fn multi_transfer(initiator: AccountId, currency: Currency, legs: &[Leg]) -> Self {

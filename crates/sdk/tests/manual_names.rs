@@ -47,7 +47,7 @@ async fn send(
 #[expect(dead_code, reason = "the compiler is the test")]
 fn returned_legs(error: &Error) -> Option<ReturnedSplit> {
     match error {
-        Error::Rejected { .. } => error.returned_split(),
+        Error::Rejected { .. } | Error::PartlyPaid { .. } => error.returned_split(),
         Error::Refused { .. }
         | Error::NotProposed { .. }
         | Error::NotConnected { .. }

@@ -131,7 +131,10 @@ fn reply(result: Result<Posted, Error>) -> Reply {
             return Reply::of(posted, share);
         }
         Err(error) => match (rejection(&error), &error) {
-            (Some(rejection), Error::Rejected { replayed, .. }) => (Err(rejection), *replayed),
+            (
+                Some(rejection),
+                Error::Rejected { replayed, .. } | Error::PartlyPaid { replayed, .. },
+            ) => (Err(rejection), *replayed),
             _ => {
                 let failure = Failure::iter().find(|one| error.code() == Some(one.code()));
                 return Reply::Failure(failure.unwrap_or(Failure::InvalidRecord));
@@ -141,10 +144,10 @@ fn reply(result: Result<Posted, Error>) -> Reply {
     Reply::Answer(Answer { outcome, replayed })
 }
 
-/// Like [`Error::rejection`], but includes the newer rejections that it does not decode.
+/// Like [`Error::rejection`], but includes what the ledger stores for a partly paid transfer.
 fn rejection(error: &Error) -> Option<ledger::Rejection> {
-    let Error::Rejected { code, metadata, .. } = error else { return None };
-    wire::reply::rejection(code, |name| {
+    let Error::PartlyPaid { metadata, .. } = error else { return error.rejection() };
+    wire::reply::rejection("RETURNED", |name| {
         metadata.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     })
 }

@@ -70,6 +70,7 @@ impl From<client::Error> for ApiError {
             client::Error::Rejected { code, message, .. }
             | client::Error::Refused { code, message, .. } => (translate(code), message.as_str()),
             client::Error::NotProposed { .. }
+            | client::Error::PartlyPaid { .. }
             | client::Error::NotConnected { .. }
             | client::Error::Unknown { .. }
             | client::Error::Unreadable(_) => {

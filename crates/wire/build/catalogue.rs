@@ -29,6 +29,7 @@ enum Kind {
     NotProposed,
     Unknown,
     Refusal,
+    PartlyPaid,
 }
 
 /// The table as an expression, in the file's order.

@@ -16,6 +16,8 @@ pub enum Kind {
     Unknown,
     /// The request is invalid, or names something that does not exist. Nothing was proposed.
     Refusal,
+    /// Some legs of a multi-leg transfer are paid, and the others came back. This is final.
+    PartlyPaid,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

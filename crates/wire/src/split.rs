@@ -1,6 +1,7 @@
-//! The details of `RETURNED` for a multi-leg transfer, as the gateway writes them and the SDK reads them.
+//! The returned legs of a multi-leg transfer, as the gateway writes them and the SDK reads them.
 //!
-//! They travel in the rejection's metadata, so every API carries them and released clients ignore them.
+//! The ledger stores `RETURNED` whether some legs came back or all. A caller answers a rejection by sending the request again
+//! under a new key, so the API says [`PARTLY_PAID`] if any leg stays paid. The details travel in the metadata.
 
 use std::collections::HashMap;
 
@@ -9,6 +10,9 @@ use ledger::{Refusal, RefusedLeg, Rejection, TransferId};
 use crate::convert::{transfer_id, transfer_name};
 use crate::proto::v1;
 use crate::reply;
+
+/// The error code of a transfer of which some legs stay paid.
+pub const PARTLY_PAID: &str = "PARTLY_PAID";
 
 const TRANSFER: &str = "transfer";
 const PAID_LEGS: &str = "paid_legs";
@@ -23,8 +27,8 @@ pub struct ReturnedSplit {
     pub transfer: Option<TransferId>,
     /// The legs that came back, in the order of the request.
     pub returned: Vec<ReturnedLeg>,
-    /// The indexes of the legs that stay paid. `None` only in a look-up by key when `transfer` is
-    /// unknown.
+    /// The indexes of the legs that stay paid. `None` in a look-up of a transfer from below feature level 3, and then
+    /// all other legs are paid.
     pub paid: Option<Vec<usize>>,
 }
 
@@ -53,6 +57,12 @@ impl ReturnedSplit {
             returned: returned.collect(),
             paid: field(PAID_LEGS).and_then(read_indexes),
         })
+    }
+
+    /// Whether any leg stays paid.
+    #[must_use]
+    pub fn is_partly_paid(&self) -> bool {
+        self.paid.as_ref().is_none_or(|paid| !paid.is_empty())
     }
 }
 
@@ -98,7 +108,8 @@ impl SplitOutcome {
         let known = details.into_iter().filter_map(|(name, value)| Some((name, value?)));
         let metadata: HashMap<String, String> =
             reply::operands(&rejection).chain(known).map(|it| (it.0.to_owned(), it.1)).collect();
-        v1::Rejected { code: rejection.code().into(), message, metadata, replayed: self.replayed }
+        let code = if paid.is_empty() { rejection.code() } else { PARTLY_PAID };
+        v1::Rejected { code: code.into(), message, metadata, replayed: self.replayed }
     }
 
     /// A leg's error code, or an empty text. Shards answer in any order, so `why` need not belong to the lowest leg.
@@ -106,6 +117,17 @@ impl SplitOutcome {
         let recorded = self.refused.iter().find(|it| it.leg == leg).map(|it| it.why);
         let why = recorded.or(self.mask.is_power_of_two().then_some(self.why));
         why.map_or("", |why| why.rejection().code())
+    }
+}
+
+impl From<v1::Rejected> for v1::Outcome {
+    fn from(rejected: v1::Rejected) -> Self {
+        use v1::outcome::Result::{PartlyPaid, Rejected};
+
+        let is_partly_paid = rejected.code == PARTLY_PAID;
+        Self {
+            result: Some(if is_partly_paid { PartlyPaid(rejected) } else { Rejected(rejected) }),
+        }
     }
 }
 
@@ -125,6 +147,18 @@ mod tests {
         let why = Refusal::AccountClosed;
         let outcome = SplitOutcome { why, mask, replayed: false, legs, refused: Vec::new() };
         ReturnedSplit::read(&Vec::from_iter(outcome.rejected().metadata)).unwrap()
+    }
+
+    #[test]
+    fn only_a_transfer_that_paid_nothing_is_a_rejection() {
+        let is_rejected = |mask, legs| {
+            let (why, refused) = (Refusal::AccountClosed, Vec::new());
+            let split = SplitOutcome { why, mask, replayed: false, legs, refused };
+            let result = v1::Outcome::from(split.rejected()).result;
+            matches!(result, Some(v1::outcome::Result::Rejected(_)))
+        };
+        assert!(is_rejected(0b11, Some(2)));
+        assert!(!is_rejected(0b11, Some(3)) && !is_rejected(0b11, None));
     }
 
     #[test]

@@ -148,6 +148,7 @@ fn coded(
 fn code_of(name: &str) -> Option<Code> {
     match name {
         "INVALID_ARGUMENT" => Some(Code::InvalidArgument),
+        "ALREADY_EXISTS" => Some(Code::AlreadyExists),
         "NOT_FOUND" => Some(Code::NotFound),
         "FAILED_PRECONDITION" => Some(Code::FailedPrecondition),
         "UNAVAILABLE" => Some(Code::Unavailable),

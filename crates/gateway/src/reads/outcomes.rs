@@ -42,8 +42,8 @@ impl Reads {
         {
             return Err(refused(Refusal::OutcomeNotFound));
         }
-        Ok(match self.explain_stored(own, reply, deadline).await {
-            Some(rejected) => v1::Outcome { result: Some(v1::outcome::Result::Rejected(rejected)) },
+        Ok(match self.explain_stored(own, reply, deadline).await? {
+            Some(rejected) => rejected.into(),
             None => convert::outcome(&reply, None),
         })
     }

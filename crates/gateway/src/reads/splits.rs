@@ -1,6 +1,7 @@
 //! Adds the legs, their reasons and the transfer's name to `RETURNED` of a multi-leg transfer.
 //!
-//! The outcome is final by then. So a failed read only leaves out the name and the reasons, and never hides the outcome.
+//! The outcome is final by then. A write knows its legs, so a failed read only leaves out the name and the reasons. A look-up
+//! fails instead, because it could not tell whether any leg is paid.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,6 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use ledger::{Answer, ChildScan, Direction, Operation, Parent, Rejection, ScopedKey, Slot, codec};
 use runtime::Instant;
+use tonic::Status;
 use wire::Reply;
 use wire::proto::v1;
 use wire::split::SplitOutcome;
@@ -41,8 +43,12 @@ impl Reads {
             deadline = split.deadline;
         }
         let mut reads = Vec::new();
-        for (shard, splits) in by_shard {
-            reads.push(self.with_refusals(shard, splits, read_deadline(deadline)));
+        let deadline = read_deadline(deadline);
+        for (shard, mut splits) in by_shard {
+            reads.push(async move {
+                let _read_or_not = self.add_refusals(shard, &mut splits, deadline).await;
+                splits
+            });
         }
         for Returned { place, outcome, .. } in join_all(reads).await.into_iter().flatten() {
             finished.explain(place, outcome.rejected());
@@ -55,33 +61,33 @@ impl Reads {
         key: ScopedKey,
         reply: Reply,
         deadline: Instant,
-    ) -> Option<v1::Rejected> {
-        let outcome = returned(reply, None).filter(|_| key.operation == Operation::Transfer)?;
-        let (splits, deadline) =
-            (vec![Returned { place: 0, key, outcome }], read_deadline(deadline));
-        let mut outcome =
-            self.with_refusals(self.shard_of_key(&key), splits, deadline).await.pop()?.outcome;
+    ) -> Result<Option<v1::Rejected>, Status> {
+        let outcome = returned(reply, None).filter(|_| key.operation == Operation::Transfer);
+        let Some(outcome) = outcome else { return Ok(None) };
+        let mut splits = [Returned { place: 0, key, outcome }];
+        self.add_refusals(self.shard_of_key(&key), &mut splits, deadline).await?;
+        let [Returned { mut outcome, .. }] = splits;
         let transfer = outcome.refused.first().map(|leg| leg.transfer);
         if let Some(transfer) = transfer {
-            let record = self.transfers(key.tenant, deadline).record(transfer).await;
-            outcome.legs = record.ok().flatten().map(|record| record.journal.legs.len());
+            let record = self.transfers(key.tenant, deadline).record(transfer).await?;
+            outcome.legs = record.map(|record| record.journal.legs.len());
         }
-        (transfer.is_some() || outcome.mask > 1).then(|| outcome.rejected())
+        Ok((transfer.is_some() || outcome.mask > 1).then(|| outcome.rejected()))
     }
 
-    async fn with_refusals(
+    async fn add_refusals(
         &self,
         shard: u16,
-        mut splits: Vec<Returned>,
+        splits: &mut [Returned],
         deadline: Instant,
-    ) -> Vec<Returned> {
+    ) -> Result<(), Status> {
         let scans: Vec<ChildScan> = splits.iter().map(Returned::scan).collect();
-        let found = self.children(shard, &scans, deadline).await.unwrap_or_default();
+        let found = self.children(shard, &scans, deadline).await?;
         for (split, children) in splits.iter_mut().zip(found) {
             split.outcome.refused =
                 children.iter().filter_map(|child| codec::get_cold(&child.value).ok()).collect();
         }
-        splits
+        Ok(())
     }
 
     fn shard_of_key(&self, key: &ScopedKey) -> u16 {

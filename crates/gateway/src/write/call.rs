@@ -596,8 +596,7 @@ impl Finished {
                     Err(Box::new(v1::Outcome::from(&status::exceeded(*limit, None))))
                 }
                 Place::Explained(rejected) => {
-                    let result = Some(v1::outcome::Result::Rejected(rejected.as_ref().clone()));
-                    Err(Box::new(v1::Outcome { result }))
+                    Err(Box::new(v1::Outcome::from(rejected.as_ref().clone())))
                 }
                 Place::Waiting => Ok(Reply::Failure(Failure::OutcomeUnknown)),
             };

@@ -43,6 +43,8 @@ pub(super) enum Outcome {
     Rejected(Rejected),
     /// The attempt got no outcome from the ledger. Not final: the same key can be sent again.
     Failed(Failed),
+    /// Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`.
+    PartlyPaid(Rejected),
 }
 
 /// A final rejection by the ledger.
@@ -80,6 +82,7 @@ impl Outcome {
         match outcome.result {
             Some(OutcomeResult::Posted(posted)) => Self::Posted(posted.into()),
             Some(OutcomeResult::Rejected(rejected)) => Self::Rejected(rejected.into()),
+            Some(OutcomeResult::PartlyPaid(split)) => Self::PartlyPaid(split.into()),
             Some(OutcomeResult::Failed(failed)) => Self::Failed(Failed::shown(failed, place)),
             None => Self::Failed(Failed::unknown()),
         }

@@ -54,6 +54,9 @@ const fn meaning(kind: Kind) -> &'static str {
         Kind::Rejection => {
             "The ledger rejected the request. This is final: the same idempotency key gets the same rejection."
         }
+        Kind::PartlyPaid => {
+            "Some legs are paid. This is final: the same idempotency key gets the same answer."
+        }
         Kind::NotProposed => "This attempt was not applied and will not be applied later.",
         Kind::Unknown => {
             "The request may have been applied. Retry with the same idempotency key, or look up its outcome."

@@ -284,8 +284,8 @@ pub(super) struct TransferLeg {
     amount: Option<Money>,
 }
 
-/// Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
-/// (`RETURNED`). The other legs stay paid, so resend only those in the error's `returned_legs`.
+/// Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded.
+/// If others stay paid, the error is `PARTLY_PAID`, and lists `paid_legs` and `returned_legs`.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct MultiTransfer {

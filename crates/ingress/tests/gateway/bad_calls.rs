@@ -117,7 +117,9 @@ async fn over_grpc() {
         for outcome in &outcomes {
             match outcome.result.as_ref().unwrap() {
                 v1::outcome::Result::Posted(_) => posted += 1,
-                v1::outcome::Result::Rejected(_) | v1::outcome::Result::Failed(_) => {
+                v1::outcome::Result::Rejected(_)
+                | v1::outcome::Result::PartlyPaid(_)
+                | v1::outcome::Result::Failed(_) => {
                     let code = said(outcome);
                     assert!(wire::catalogue::find(code).is_some(), "{code}");
                     refused += 1;

@@ -145,7 +145,9 @@ async fn a_batch_is_answered_in_order() {
         .iter()
         .map(|outcome| match outcome.result.as_ref().unwrap() {
             v1::outcome::Result::Posted(posted) => !posted.resource.is_empty(),
-            v1::outcome::Result::Rejected(_) | v1::outcome::Result::Failed(_) => false,
+            v1::outcome::Result::Rejected(_)
+            | v1::outcome::Result::PartlyPaid(_)
+            | v1::outcome::Result::Failed(_) => false,
         })
         .collect();
     assert_eq!(resources, [false, false, false, true, false, false], "only an opening makes one");

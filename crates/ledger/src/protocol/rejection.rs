@@ -149,7 +149,7 @@ generate::rejections! {
         InvalidCommand,
         #[code("RETURNED", 25, PRECONDITION)]
         #[error("refused by the payee's shard, and returned: {}", .why.rejection())]
-        #[action("The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice.")]
+        #[action("The payee could not be credited, so the money was returned to the payer. Fix the cause, then retry with a new idempotency key.")]
         Returned {
             /// Why the first returned leg was refused.
             why: Refusal,

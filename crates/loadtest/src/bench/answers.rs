@@ -151,7 +151,7 @@ impl AttemptResult {
     pub(super) fn of(entry: &Entry, replayed: bool) -> Self {
         let code = entry.code.to_owned();
         match entry.kind {
-            Kind::Rejection => Self::Rejected { code, replayed },
+            Kind::Rejection | Kind::PartlyPaid => Self::Rejected { code, replayed },
             Kind::NotProposed | Kind::Unknown | Kind::Refusal => {
                 let unknown = entry.kind == Kind::Unknown;
                 Self::Failed { code, unknown, retryable: entry.retryable }

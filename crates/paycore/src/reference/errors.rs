@@ -10,7 +10,8 @@ pub(super) fn page() -> Page {
         "Match on the code, which never changes, and not on the message. Later releases may add codes.\n\
          Retry says whether a client should resend automatically, with the same idempotency key.",
     );
-    for kind in [Kind::Rejection, Kind::Refusal, Kind::NotProposed, Kind::Unknown] {
+    for kind in [Kind::Rejection, Kind::PartlyPaid, Kind::Refusal, Kind::NotProposed, Kind::Unknown]
+    {
         page.add(introduction(kind));
         let entries = CATALOGUE.iter().filter(|entry| entry.kind == kind);
         page.table(["Code", "HTTP", "gRPC", "Exit", "Retry", "What to do"], entries.map(row));
@@ -27,6 +28,9 @@ const fn introduction(kind: Kind) -> &'static str {
         Kind::Rejection => {
             "## Rejections\n\nThe ledger rejected the request. The outcome is final: \
              the same idempotency key returns it again."
+        }
+        Kind::PartlyPaid => {
+            "## Partly paid\n\nSome legs of a multi-leg transfer are paid. The outcome is final."
         }
         Kind::Refusal => {
             "## Refusals\n\nThe request is invalid, is not allowed, or names something that \

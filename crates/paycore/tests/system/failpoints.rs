@@ -235,13 +235,21 @@ const fn is_at_home(step: Step) -> bool {
 /// A final outcome without its replay flag.
 fn said(outcome: &Result<Posted, Error>) -> Result<(TransferId, Time), Rejection> {
     let posted = outcome.as_ref().map(|posted| (posted.transfer, posted.at));
-    posted.map_err(|error| error.rejection().unwrap_or_else(|| panic!("{error:?}")))
+    posted.map_err(|error| {
+        let stored = match error {
+            Error::PartlyPaid { metadata, .. } => wire::reply::rejection("RETURNED", |name| {
+                metadata.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+            }),
+            _ => error.rejection(),
+        };
+        stored.unwrap_or_else(|| panic!("{error:?}"))
+    })
 }
 
 const fn is_replayed(outcome: &Result<Posted, Error>) -> bool {
     match outcome {
         Ok(posted) => posted.replayed,
-        Err(Error::Rejected { replayed, .. }) => *replayed,
+        Err(Error::Rejected { replayed, .. } | Error::PartlyPaid { replayed, .. }) => *replayed,
         Err(_) => false,
     }
 }

@@ -246,6 +246,9 @@ fn replayed(first: Answer) -> Answer {
         Err(Error::Rejected { code, message, metadata, .. }) => {
             Err(Error::Rejected { code, message, metadata, replayed: true })
         }
+        Err(Error::PartlyPaid { message, metadata, .. }) => {
+            Err(Error::PartlyPaid { message, metadata, replayed: true })
+        }
         Err(other) => panic!("not an outcome: {other:?}"),
     }
 }

@@ -55,7 +55,9 @@ impl Observed {
 
     fn of_code(code: &str) -> Self {
         match catalogue::find(code) {
-            Some(entry) if entry.kind == Kind::Rejection => Self::Rejected(code.to_owned()),
+            Some(entry) if matches!(entry.kind, Kind::Rejection | Kind::PartlyPaid) => {
+                Self::Rejected(code.to_owned())
+            }
             Some(_) => Self::Failed(code.to_owned()),
             None => Self::Nothing,
         }
@@ -64,7 +66,9 @@ impl Observed {
     fn of_outcome(outcome: &v1::Outcome) -> Option<Self> {
         Some(match outcome.result.as_ref()? {
             v1::outcome::Result::Posted(posted) => Self::posted(posted.replayed),
-            v1::outcome::Result::Rejected(rejected) => Self::Rejected(rejected.code.clone()),
+            v1::outcome::Result::Rejected(rejected) | v1::outcome::Result::PartlyPaid(rejected) => {
+                Self::Rejected(rejected.code.clone())
+            }
             v1::outcome::Result::Failed(failed) => Self::Failed(failed.code.clone()),
         })
     }

@@ -87,6 +87,7 @@ fn every_code_has_an_enum_variant() {
         assert!(matches!(entry.kind, Kind::NotProposed | Kind::Refusal), "{}", entry.code);
         said.insert(entry.code);
     }
+    said.insert(crate::split::PARTLY_PAID);
     for entry in CATALOGUE {
         assert!(said.contains(entry.code), "no enum variant has {}", entry.code);
     }
@@ -113,6 +114,9 @@ fn each_kind_looks_the_same_everywhere() {
                     "{code}"
                 );
                 assert_eq!(retry_after_ms, None, "{code}");
+            }
+            Kind::PartlyPaid => {
+                assert_eq!((grpc, http, exit, retryable), ("ALREADY_EXISTS", 409, 6, false));
             }
             Kind::Rejection | Kind::Refusal => {
                 let row = match (grpc, http, exit) {

@@ -148,19 +148,18 @@ impl From<&Status> for v1::Outcome {
             return Self { result: Some(OutcomeResult::Failed(failed(Failure::OutcomeUnknown))) };
         };
         let code = entry.code.to_owned();
-        let result = if entry.kind == Kind::Rejection {
+        if matches!(entry.kind, Kind::Rejection | Kind::PartlyPaid) {
             let replayed = metadata.iter().any(|(name, _)| name == "replayed");
             let metadata = metadata.into_iter().filter(|(name, _)| name != "replayed").collect();
-            OutcomeResult::Rejected(v1::Rejected { code, message, metadata, replayed })
-        } else {
-            OutcomeResult::Failed(v1::Failed {
-                code,
-                message,
-                outcome_unknown: entry.kind == Kind::Unknown,
-                retryable: entry.retryable,
-                field_violations: violations.into_iter().map(Into::into).collect(),
-            })
-        };
+            return v1::Rejected { code, message, metadata, replayed }.into();
+        }
+        let result = OutcomeResult::Failed(v1::Failed {
+            code,
+            message,
+            outcome_unknown: entry.kind == Kind::Unknown,
+            retryable: entry.retryable,
+            field_violations: violations.into_iter().map(Into::into).collect(),
+        });
         Self { result: Some(result) }
     }
 }

@@ -28,6 +28,9 @@ const ERRORS: [(u16, &str); 8] = [
 /// The further error statuses of an operation with a body.
 const BODY_ERRORS: [(u16, &str); 2] = [(413, "BodyTooLarge"), (415, "MediaTypeUnsupported")];
 
+/// The further error status of a multi-leg transfer.
+const PARTLY_PAID: (u16, &str) = (409, "PartlyPaid");
+
 /// Adds the shared parts to the document.
 pub(super) struct Conventions;
 
@@ -38,7 +41,7 @@ impl Modify for Conventions {
         for header in headers.into_iter().chain([proof, key]) {
             components.parameters.insert(header.name.clone(), header.into());
         }
-        for (status, name) in ERRORS.into_iter().chain(BODY_ERRORS) {
+        for (status, name) in ERRORS.into_iter().chain(BODY_ERRORS).chain([PARTLY_PAID]) {
             components.responses.insert(name.to_owned(), problem_of(status).into());
         }
         add_authentication(api);
@@ -64,6 +67,9 @@ pub(super) fn complete(operation: &mut Value, takes_key: bool) {
     if operation.get("requestBody").is_some() {
         headers.push(proof());
         errors.extend(BODY_ERRORS);
+    }
+    if operation["operationId"] == "multi_transfer" {
+        errors.push(PARTLY_PAID);
     }
     if takes_key {
         headers.push(idempotency_key());
@@ -181,7 +187,7 @@ fn problem_of(status: u16) -> Response {
         response = response.header("WWW-Authenticate", header.schema(Some(text)).build());
     }
     let mut response = response.build();
-    if entries().any(|entry| entry.kind == Kind::Rejection) {
+    if entries().any(|entry| matches!(entry.kind, Kind::Rejection | Kind::PartlyPaid)) {
         response.headers.insert(REPLAYED.to_owned(), replayed().into());
     }
     response

@@ -167,6 +167,9 @@ fn outcome(outcome: &v1::Outcome) -> Value {
         v1::outcome::Result::Rejected(no) => json!({ "rejected": {
             "code": no.code, "message": no.message, "metadata": no.metadata, "replayed": no.replayed,
         }}),
+        v1::outcome::Result::PartlyPaid(no) => json!({ "partly_paid": {
+            "code": no.code, "message": no.message, "metadata": no.metadata, "replayed": no.replayed,
+        }}),
         v1::outcome::Result::Failed(no) => json!({ "failed": {
             "code": no.code, "outcome_unknown": no.outcome_unknown, "retryable": no.retryable,
             "errors": no.field_violations.len(),

@@ -95,7 +95,7 @@ fn a_tenant_sees_only_the_legs_of_its_own_accounts() {
     let request = pay_each(payer, &[own, near, barred, far])
         .with_memo("hello")
         .with_metadata([("cost", "7")]);
-    assert_fails(paying.send(&request), "RETURNED");
+    assert_fails(paying.send(&request), "PARTLY_PAID");
 
     let whole = paying.list(&all().state(Returned)).remove(0);
     assert!(whole.legs.iter().map(|leg| leg.state).eq([Posted, Posted, Returned, Posted]));

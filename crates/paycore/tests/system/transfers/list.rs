@@ -25,7 +25,7 @@ fn each_filter_gives_its_part_of_the_whole_list_in_both_orders() {
         tenant.post(&pay(far, near).with_metadata([("team", "red")]));
         tenant.post(&pay_each(payer, &[far, near, far, far]));
         let partly = pay_each(payer, &[nobody, near, nobody]).with_metadata([("team", "red")]);
-        assert_fails(tenant.send(&partly), "RETURNED");
+        assert_fails(tenant.send(&partly), "PARTLY_PAID");
         if round == 1 {
             until("a volume is written", || cluster.status(1).filter(|it| it.checkpoint_index > 0));
         }

@@ -1,7 +1,7 @@
 //! A multi-leg transfer that is paid in part.
 
 use client::TransferState::{Posted, Returned};
-use client::{Currency, Request};
+use client::{Currency, Error, Request};
 use serde_json::{Value, json};
 
 use super::{Tenant, account, pay_each};
@@ -18,7 +18,9 @@ fn every_interface_names_the_returned_legs_their_reasons_and_the_transfer() {
     let payees = [near, far, closed, far, absent];
     let request = pay_each(payer, &payees).with_key("split");
 
-    let split = tenant.send(&request).unwrap_err().returned_split().expect("the legs are named");
+    let error = tenant.send(&request).unwrap_err();
+    assert!(matches!(error, Error::PartlyPaid { .. }), "{error}");
+    let split = error.returned_split().expect("the legs are named");
     let returned = split.returned.iter().map(|leg| (leg.index, leg.reason.as_deref().unwrap()));
     assert!(returned.eq([(2, "ACCOUNT_CLOSED"), (4, "ACCOUNT_NOT_FOUND")]), "{split:?}");
     assert_eq!(split.paid, Some(vec![0, 1, 3]));
@@ -35,6 +37,8 @@ fn every_interface_names_the_returned_legs_their_reasons_and_the_transfer() {
         session.send(&requests).await.unwrap().await
     });
     for mut outcomes in [in_batch, in_session] {
+        let codes = outcomes.iter().map(|it| it.as_ref().unwrap_err().code().unwrap());
+        assert!(codes.eq(["RETURNED", "PARTLY_PAID"]), "{outcomes:?}");
         assert_eq!(outcomes.remove(1).unwrap_err().returned_split().unwrap(), split);
         assert_eq!(outcomes.remove(0).unwrap_err().returned_split().unwrap().paid, Some(vec![]));
     }
@@ -49,7 +53,8 @@ fn every_interface_names_the_returned_legs_their_reasons_and_the_transfer() {
         &cluster.http,
         &format!("/v1/outcomes?subject={payer}&operation=transfer&idempotency_key=split"),
     );
-    for (answer, pointer) in [(sent, "/metadata"), (stored, "/rejected/metadata")] {
+    assert_eq!(sent.as_ref().unwrap().0, 409);
+    for (answer, pointer) in [(sent, "/metadata"), (stored, "/partly_paid/metadata")] {
         let answer: Value = serde_json::from_str(&answer.unwrap().1).unwrap();
         for (field, value) in [
             ("legs", "20"),
@@ -73,6 +78,6 @@ fn every_interface_names_the_returned_legs_their_reasons_and_the_transfer() {
     for part in
         ["only the 3rd leg (ACCOUNT_CLOSED), the 5th", r#""paid_legs":[0,1,3]"#, &id.to_string()]
     {
-        assert!(exit == 3 && printed.contains(part), "{part}: {printed}");
+        assert!(exit == 6 && printed.contains(part), "{part}: {printed}");
     }
 }
