@@ -130,13 +130,14 @@ impl NewPost {
         self
     }
 
-    /// Posts an amount of the leg with this zero-based index. Legs that are not named post nothing.
+    /// Posts an amount of the only leg, whose index is 0.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
         self.0.legs.push(v1::LegPost { leg, amount: Some(amount.into()), ..Default::default() });
         self
     }
 
-    /// [`Self::leg`], refused unless that leg is from `debit` to `credit`. A leg that has moved up needs this.
+    /// Posts an amount of the leg with this zero-based index, which must be from `debit` to `credit`. Legs that are not named
+    /// post nothing.
     pub fn leg_between(
         mut self,
         leg: u32,
@@ -167,7 +168,7 @@ impl NewReversal {
         self
     }
 
-    /// Reverses an amount of the leg with this zero-based index. Call it once for each leg.
+    /// Reverses an amount of the only leg, whose index is 0.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
         self.0.legs.push(v1::LegReversal {
             leg,
@@ -177,7 +178,7 @@ impl NewReversal {
         self
     }
 
-    /// [`Self::leg`], refused unless that leg was paid from `debit` to `credit`. A leg that has moved up needs this.
+    /// Reverses an amount of the leg with this zero-based index, which must be from `debit` to `credit`. Call it once for each leg.
     pub fn leg_between(
         mut self,
         leg: u32,

@@ -109,7 +109,10 @@ pub(super) async fn change(
         Call::ReverseTransaction { id, of, legs } => {
             let mut what = NewReversal::default();
             for (number, leg) in (0..).zip(legs) {
-                what = what.leg(number, book.borrow().money_of(leg)?);
+                // The call's legs pay back, so their accounts are the original's, swapped.
+                let book = book.borrow();
+                let (debit, credit) = (book.account(&leg.to)?, book.account(&leg.from)?);
+                what = what.leg_between(number, debit, credit, book.money_of(leg)?);
             }
             client.reverse_transaction(named(of)?, &what, &key(id)).await
         }

@@ -39,7 +39,7 @@ pub(super) struct Part {
     /// Amount to reverse, taken from the legs in proportion. They must all have the same payer
     #[arg(long, value_name = "AMOUNT", conflicts_with = "legs")]
     amount: Option<String>,
-    /// Amount to reverse of one leg, as INDEX:AMOUNT, or INDEX:AMOUNT:DEBIT:CREDIT to check its accounts. Legs count from 0. Repeat for more legs
+    /// Amount to reverse of one leg, as INDEX:AMOUNT:DEBIT:CREDIT, or 0:AMOUNT if it is the only one. Legs count from 0. Repeat for more legs
     #[arg(long = "leg", value_name = "LEG")]
     legs: Vec<String>,
     /// Force the reversal: this overdraft or external account pays what the payees cannot

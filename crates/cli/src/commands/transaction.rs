@@ -73,7 +73,7 @@ enum Command {
         /// Amount to post, divided among the legs in proportion. They must all have the same payer
         #[arg(long, value_name = "AMOUNT", conflicts_with = "legs")]
         amount: Option<String>,
-        /// Amount to post of one leg, as INDEX:AMOUNT, or INDEX:AMOUNT:DEBIT:CREDIT to check its accounts. Legs count from 0. Repeat for more legs; the others post nothing
+        /// Amount to post of one leg, as INDEX:AMOUNT:DEBIT:CREDIT, or 0:AMOUNT if it is the only one. Legs count from 0. Repeat for more legs; the others post nothing
         #[arg(long = "leg", value_name = "LEG")]
         legs: Vec<String>,
     },

@@ -121,7 +121,7 @@ impl Resolver<'_> {
             let context = self.grant.context();
             intent = convert::post_part(request, &held, context, shards)?;
             let indexes = BareIndexes::of_post(request);
-            self.reads.check_indexes(context, indexes, &intent, self.deadline).await?;
+            self.reads.check_indexes(context, indexes, held.len(), &intent, self.deadline).await?;
         }
         Ok(intent)
     }
@@ -142,7 +142,8 @@ impl Resolver<'_> {
         let original = reader.reversible(request.original, if_missing).await??;
         let context = self.grant.context();
         let intent = request.intent(&original, context, self.router.shards())?;
-        self.reads.check_indexes(context, request.bare_indexes(), &intent, self.deadline).await?;
+        let (indexes, legs) = (request.bare_indexes(), original.legs.len());
+        self.reads.check_indexes(context, indexes, legs, &intent, self.deadline).await?;
         Ok(intent)
     }
 }

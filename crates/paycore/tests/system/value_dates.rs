@@ -123,8 +123,10 @@ fn a_transaction_and_its_reversals_take_value_dates() {
     assert!(dry.contains("VALUE_DATE_IN_FUTURE"), "{dry}");
     let made = cluster.json(&format!("transaction create {legs} --value-date 2024-03-10"));
     assert_eq!(made["transaction"]["value_date"], "2024-03-10");
-    let reverse =
-        format!("transaction reverse {} --leg 0:1 --value-date", made["id"].as_str().unwrap());
+    let reverse = format!(
+        "transaction reverse {} --leg 0:1:{PAYER}:{PAYEE} --value-date",
+        made["id"].as_str().unwrap()
+    );
     let (_, _, early) = cluster.run(&format!("{reverse} 2024-03-09"));
     assert!(early.contains("VALUE_DATE_TOO_EARLY"), "{early}");
     cluster.json(&format!("{reverse} 2024-03-11"));

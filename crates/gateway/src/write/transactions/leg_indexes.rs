@@ -1,4 +1,6 @@
-//! Keeps a post or a reversal from taking one leg for another, after a transaction's legs were renumbered.
+//! Keeps a post or a reversal from taking one leg for another.
+//!
+//! An index needs the leg's accounts if there are several legs, or if the only leg had others beside it:
 //!
 //! | Cause | Where that is kept |
 //! | --- | --- |
@@ -12,7 +14,7 @@
 //! unused, so the corrected request can have it.
 
 use futures::future::try_join;
-use ledger::{Command, Feature, TransactionAction};
+use ledger::{Command, Feature, TenantId, TransferId};
 use runtime::Instant;
 use wire::convert::{BareIndexes, Intent, TenantContext};
 
@@ -28,34 +30,42 @@ pub(super) fn note_renumbering(first: Option<u8>, mut intent: Intent) -> Intent 
 }
 
 impl Reads {
-    /// Refuses a post or a reversal that names a renumbered leg by its index alone.
+    /// Refuses a post or a reversal that names a leg by its index alone, unless it is the only one. The original has `legs` legs.
     pub(super) async fn check_indexes(
         &self,
         context: TenantContext<'_>,
         indexes: BareIndexes,
+        legs: usize,
         Intent { request, .. }: &Intent,
         deadline: Instant,
     ) -> Result<(), WriteError> {
         let Command::Transaction { action, .. } = request.command.bare() else {
             return Ok(());
         };
-        let Some(id) = action.target().filter(|_| !indexes.is_empty()) else { return Ok(()) };
-        let (reader, ids) = (self.transfers(request.tenant, deadline), [id]);
-        let reads = try_join(reader.renumbered_from(id), reader.transaction_records(&ids));
-        let (renumbered_from, records) = Box::pin(reads).await?;
-        // A post counts the legs as they were held, even if it comes after another.
-        let is_post = matches!(**action, TransactionAction::PostPart(..));
-        let record = records.get(&id);
-        let mut checked = indexes.check(renumbered_from, record.filter(|_| !is_post));
-        if let Some(record) = record
-            && self.known(context)?.predates(request.tenant, Feature::RenumberedLegs)
-            && record.created_at < Box::pin(self.renumbering_recorded_from(deadline)).await?
-        {
-            checked = checked.and_then(|()| indexes.check_unrecorded());
-        }
+        let Some((id, refusal)) = action.target().zip(indexes.refusal()) else { return Ok(()) };
+        let is_ambiguous = legs > 1
+            || Box::pin(self.had_other_legs(context, request.tenant, id, deadline)).await?;
         // A key keeps the outcome that it has (A4).
-        let is_refused =
-            checked.is_err() && !self.is_known(&request.scoped_key(), deadline).await?;
-        if is_refused { Ok(checked?) } else { Ok(()) }
+        let is_refused = is_ambiguous && !self.is_known(&request.scoped_key(), deadline).await?;
+        if is_refused { Err(refusal.into()) } else { Ok(()) }
+    }
+
+    /// Whether a transaction's only leg may have had another index in its request, or while it was held.
+    async fn had_other_legs(
+        &self,
+        context: TenantContext<'_>,
+        tenant: TenantId,
+        id: TransferId,
+        deadline: Instant,
+    ) -> Result<bool, WriteError> {
+        let (reader, ids) = (self.transfers(tenant, deadline), [id]);
+        let (renumbered_from, records) =
+            try_join(reader.renumbered_from(id), reader.transaction_records(&ids)).await?;
+        let Some(record) = records.get(&id) else { return Ok(false) };
+        if renumbered_from == Some(0) || record.held_legs.as_ref().is_some_and(|it| it.len() > 1) {
+            return Ok(true);
+        }
+        Ok(self.known(context)?.predates(tenant, Feature::RenumberedLegs)
+            && record.created_at < self.renumbering_recorded_from(deadline).await?)
     }
 }

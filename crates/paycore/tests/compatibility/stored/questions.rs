@@ -113,7 +113,7 @@ fn a_transaction_from_before_level_5_needs_the_accounts_of_its_legs() {
     deployment.restart(|_| fixture.set_clock(fixture.now() + SignedDuration::from_mins(11)));
     let api = &deployment.api;
     fixture.manifest.recording.await_directory(api);
-    let legs = [transfer(&buyer, &seller, 2), transfer(&buyer, &courier, 2)];
+    let legs = [transfer(&buyer, &courier, 2)];
     let new = text(&api.post("transactions", json!({ "legs": legs }))["resource"]);
     api.post(&format!("{new}:reverse"), bare);
 }

@@ -85,10 +85,8 @@ fn split_and_reverse(http: &Http<'_>, buyer: &str, seller: &str, fees: &str) {
         (column(&read["legs"], "reversed"), &read["reversals"]),
         (json!([390, 10]), &json!([refund["resource"]]))
     );
-    assert_eq!(
-        reverse("more", json!({"legs": [{"leg": 1, "amount": cny(16)}]}))["code"],
-        "REVERSAL_EXCEEDED"
-    );
+    let more = json!({"leg": 1, "amount": cny(16), "debit_account": buyer, "credit_account": fees});
+    assert_eq!(reverse("more", json!({"legs": [more]}))["code"], "REVERSAL_EXCEEDED");
     for unclear in [json!({"legs": []}), json!({"rest": true, "amount": cny(1)})] {
         assert_eq!(reverse("unclear", unclear)["code"], "INVALID_FIELD");
     }

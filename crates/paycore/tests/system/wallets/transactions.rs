@@ -54,11 +54,16 @@ async fn flexible_legs(client: &Client, wallet: AccountId, other: AccountId, deb
     let held =
         client.create_transaction(&new.hold(Duration::from_secs(3_600)), "all").await.unwrap();
     assert_eq!(used(client, wallet, "class_ever").await, has + 1);
-    let part = NewPost::default().leg(0, fen(1)).leg(1, fen(30));
+    let part = NewPost::default().leg_between(0, other, wallet, fen(1)).leg_between(
+        1,
+        wallet,
+        other,
+        fen(30),
+    );
     client.send(&Request::post_transaction(held.transfer, part)).await.unwrap();
     assert_eq!(used(client, wallet, "class_ever").await, 30);
 
-    let forced = NewReversal::default().leg(0, fen(1)).debt_account(debt);
+    let forced = NewReversal::default().leg_between(0, other, wallet, fen(1)).debt_account(debt);
     client.reverse_transaction(held.transfer, &forced, "forced").await.unwrap();
     assert_eq!(available(client, debt).await, 99);
 }

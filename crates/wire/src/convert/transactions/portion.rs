@@ -1,10 +1,10 @@
 //! The `amount` or the `legs` of a request that reverses or posts a part of a transaction.
 //!
-//! An index counts the legs as they are read. If a leg came to nothing, the later ones have moved up, and an index that was taken from
-//! the request would move another account's money. So such an index is refused unless the leg's accounts confirm it.
+//! An index counts the legs as they are read. One that is miscounted, or taken from a request whose legs were renumbered, would move
+//! another account's money. So the leg's accounts must confirm it, unless there only ever was one leg.
 
 use ledger::batch::LEGS_MAX;
-use ledger::{Amount, Currency, Portion, TransactionLeg, TransactionRecord};
+use ledger::{Amount, Currency, Portion, TransactionLeg};
 
 use super::legs::read_money;
 use crate::convert::fields::Fields;
@@ -47,45 +47,15 @@ impl BareIndexes {
         Self::of(request.legs.iter().map(Chosen::from))
     }
 
+    /// The refusal of the first index, for an original that has or had several legs.
     #[must_use]
-    pub const fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    /// Refuses an index that had another meaning in the transaction's request, or while it was held.
-    ///
-    /// `renumbered_from` is the first leg that the request lost. `posted` is the record of a reversal's original.
-    pub fn check(
-        &self,
-        renumbered_from: Option<u8>,
-        posted: Option<&TransactionRecord>,
-    ) -> Result<(), Refusal> {
-        let accounts = |legs: &[TransactionLeg], index: u32| {
-            legs.get(usize::try_from(index).ok()?).map(|leg| (leg.debit, leg.credit))
-        };
-        let in_part = posted.and_then(|it| Some((&it.legs, it.held_legs.as_ref()?)));
-        let has_moved = |index: u32| {
-            renumbered_from.is_some_and(|first| index >= u32::from(first))
-                || in_part.is_some_and(|(now, held)| accounts(now, index) != accounts(held, index))
-        };
-        let Some((place, index)) = self.0.iter().find(|(_, index)| has_moved(*index)) else {
-            return Ok(());
-        };
+    pub fn refusal(&self) -> Option<Refusal> {
+        let (place, index) = self.0.first()?;
         let why = format!(
-            "{index} is ambiguous, because a leg came to nothing or a retry listed the legs in another order; \
-             read the transaction, and send the leg's index there with its `debit_account` and `credit_account`"
+            "{index} is ambiguous without the leg's accounts; read the original, \
+             and send the leg's index there with its `debit_account` and `credit_account`"
         );
-        Err(Refusal::field(format!("legs[{place}].leg"), why))
-    }
-
-    /// Refuses every index, for a transaction from before renumberings were recorded.
-    pub fn check_unrecorded(&self) -> Result<(), Refusal> {
-        let Some((place, index)) = self.0.first() else { return Ok(()) };
-        let why = format!(
-            "{index} is ambiguous, because the transaction dates from before renumbered legs were recorded; \
-             read the transaction, and send the leg's index there with its `debit_account` and `credit_account`"
-        );
-        Err(Refusal::field(format!("legs[{place}].leg"), why))
+        Some(Refusal::field(format!("legs[{place}].leg"), why))
     }
 }
 

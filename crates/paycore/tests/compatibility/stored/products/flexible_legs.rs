@@ -18,7 +18,9 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
     let legs = [transfer(&driver, &cafe, 100), transfer(&driver, &station, 2_000)];
     let held = json!({ "legs": legs, "ttl_ms": WEEK_MS });
     let fuel = round.create("partly posted transaction", "transactions", held);
-    round.post(&format!("{fuel}:post"), json!({ "legs": [{ "leg": 1, "amount": cny(POSTED) }] }));
+    let mut part = transfer(&driver, &station, POSTED);
+    part["leg"] = json!(1);
+    round.post(&format!("{fuel}:post"), json!({ "legs": [part] }));
 
     let mut sweep = transfer(&jar, &station, 5_000);
     sweep["up_to"] = json!(true);

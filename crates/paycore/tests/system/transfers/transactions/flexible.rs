@@ -50,7 +50,8 @@ fn post_a_part(http: &Http<'_>, buyer: &str, shop: &str) -> String {
     let too_much = http.post(&format!("{name}:post"), "much", &json!({"amount": cny(106)})).1;
     assert_eq!(too_much["code"], "HOLD_EXCEEDED");
     assert_eq!(http.post(&format!("{name}:post"), "none", &json!({"legs": []})).0, 400);
-    let part = json!({"legs": [{"leg": 1, "amount": cny(60)}]});
+    let mut part = json!({"legs": [leg(60)]});
+    part["legs"][0]["leg"] = json!(1);
     batch(json!([{"idempotency_key": "part", "name": name, "post_transaction": part}]));
     let again =
         http.0.json(&format!("transaction post {name} --leg 1:0.60 --idempotency-key part"));
