@@ -325,7 +325,9 @@ async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<ReadAllResult
             Piece::Accounts(found) => {
                 for found in found {
                     let account = found.record;
-                    if account.kind == AccountKind::Wallet && is_ours(found.tenant) {
+                    let is_customers =
+                        account.kind == AccountKind::Wallet || account.kind.has_limit();
+                    if is_customers && is_ours(found.tenant) {
                         let seen = account_seen(&book, &account);
                         if account.currency == Currency::CNY {
                             book.shards.insert(seen.account.clone(), found.shard);

@@ -89,11 +89,6 @@ impl Api {
     }
 }
 
-/// Whether the caller can read [assets](wire::assets). Every HTTP client can, because a currency is a plain string there.
-pub(crate) fn reads_assets<T>(call: &Request<T>) -> bool {
-    call.metadata().contains_key(wire::assets::HEADER) || Outer::current().is_some()
-}
-
 impl Head<'_> {
     fn authenticate(self) -> Result<Grant, Status> {
         let header = |name| self.metadata.get(name).map(|value| value.as_bytes());

@@ -35,6 +35,9 @@ use crate::retry::Attempts;
 /// How long after an attempt's deadline the client gives it up. The gateway's own verdict should come first.
 const GRACE: Duration = Duration::from_millis(250);
 
+/// Without it, an older gateway leaves assets out of lists and audits.
+const ASSETS_HEADER: &str = "paycore-assets";
+
 /// An encoded request to a method that answers with `R`.
 #[derive(Clone)]
 pub(crate) struct Call<R = v1::Posted> {
@@ -291,7 +294,7 @@ where
     loop {
         let left = attempts.begin();
         let mut request = timed(message.clone(), left);
-        request.metadata_mut().insert(wire::assets::HEADER, MetadataValue::from_static("1"));
+        request.metadata_mut().insert(ASSETS_HEADER, MetadataValue::from_static("1"));
         let error = match within(left, attempt(request)).await {
             Ok(answer) => return Ok(answer.into_inner()),
             Err(status) => Error::of_status(&status),

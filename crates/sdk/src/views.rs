@@ -126,9 +126,13 @@ impl Account {
         let id = account_id("name", &account.name).ok()?;
         let kind = match account.kind() {
             v1::AccountKind::Unspecified => return None,
-            v1::AccountKind::Wallet | v1::AccountKind::Overdraft | v1::AccountKind::External => {
-                AccountKind::Wallet
-            }
+            // An older gateway sends all three as a wallet.
+            v1::AccountKind::Wallet => [AccountKind::Overdraft, AccountKind::External]
+                .into_iter()
+                .find(|kind| kind.name() == account.exact_kind)
+                .unwrap_or(AccountKind::Wallet),
+            v1::AccountKind::Overdraft => AccountKind::Overdraft,
+            v1::AccountKind::External => AccountKind::External,
             v1::AccountKind::Opening => AccountKind::Opening,
             v1::AccountKind::DueTo => AccountKind::DueTo(AccountKind::peer_of(id)),
             v1::AccountKind::DueFrom => AccountKind::DueFrom(AccountKind::peer_of(id)),

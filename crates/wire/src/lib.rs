@@ -17,7 +17,6 @@
 
 pub mod additions;
 mod admin_error;
-pub mod assets;
 pub mod audit_log;
 pub mod card_banks;
 pub mod catalogue;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{Account, AccountId, Freeze, Hold, Leg, Overdraft, OverdraftKind};
+use client::{Account, AccountId, Freeze, Hold, Leg, Overdraft};
 use ledger::{AccountKind, Authority, Currency, FreezeScope, HoldState, Side};
 use serde::Serialize;
 
@@ -250,11 +250,6 @@ impl AccountView {
     ) -> Self {
         let amount = |minor: i64| Amount::new(minor, account.currency);
         let kind = match account.kind {
-            AccountKind::Wallet => match overdraft.map(|it| it.kind) {
-                None => "wallet",
-                Some(OverdraftKind::External) => "external",
-                Some(_) => "overdraft",
-            },
             AccountKind::DueTo(_) => "due to a shard",
             AccountKind::DueFrom(_) => "due from a shard",
             AccountKind::Envelope => "envelopes",

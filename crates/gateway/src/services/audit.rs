@@ -10,13 +10,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use ledger::{AccountId, CUT_MS_MAX, Command, Cut, Request as Asked, TenantId};
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
-use wire::assets::retain_readable;
 use wire::convert::{Intent, audit, wanted_currency};
 use wire::proto::v1;
 use wire::proto::v1::admin_server::Admin;
 use wire::{Failure, status};
 
-use crate::admission::reads_assets;
 use crate::api::{Api, refused, respond};
 use crate::deadline;
 use crate::services::read_all::{Pieces, Walk};
@@ -35,8 +33,7 @@ impl Admin for Api {
     ) -> Result<Response<v1::AuditResponse>, Status> {
         self.check_operator(&call)?;
         let (cut, parts) = self.cut_totals(deadline::of_call(call.metadata())).await?;
-        let mut found = audit(cut, &parts);
-        retain_readable(&mut found.sums, reads_assets(&call));
+        let found = audit(cut, &parts);
         if !found.discrepancies.is_empty() {
             tracing::error!(cut, found = found.discrepancies.len(), "the books do not add up");
         }
@@ -56,7 +53,7 @@ impl Admin for Api {
         let cut = self.begin_cut(until_cut, |books, cut| Command::WholeCut { books, cut }).await?;
         let parts = self.gather_cut(cut, until_cut).await?;
         let (reads, shards) = (Arc::clone(&self.reads), self.router.shards());
-        let walk = Walk::new(reads, shards, cut, parts, wanted, reads_assets(&call), deadline);
+        let walk = Walk::new(reads, shards, cut, parts, wanted, deadline);
         Ok(Response::new(walk.pieces(turn)))
     }
 

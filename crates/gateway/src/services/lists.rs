@@ -1,12 +1,10 @@
 //! Lists of a tenant's objects across all shards.
 
 use tonic::{Request, Response, Status};
-use wire::assets::retain_readable;
 use wire::lists::{ListRequest, Page};
 use wire::proto::v1;
 use wire::proto::v1::lists_server::Lists;
 
-use crate::admission::reads_assets;
 use crate::api::Api;
 use crate::write::Caller;
 
@@ -26,9 +24,7 @@ impl Lists for Api {
         &self,
         call: Request<v1::ListAccountsRequest>,
     ) -> Result<Response<v1::ListAccountsResponse>, Status> {
-        let reads_assets = reads_assets(&call);
-        let Page { rows: mut accounts, next_page_token, .. } = self.list_page(call).await?;
-        retain_readable(&mut accounts, reads_assets);
+        let Page { rows: accounts, next_page_token, .. } = self.list_page(call).await?;
         Ok(Response::new(v1::ListAccountsResponse { accounts, next_page_token }))
     }
 
@@ -36,9 +32,7 @@ impl Lists for Api {
         &self,
         call: Request<v1::ListHoldsRequest>,
     ) -> Result<Response<v1::ListHoldsResponse>, Status> {
-        let reads_assets = reads_assets(&call);
-        let Page { rows: mut holds, next_page_token, .. } = self.list_page(call).await?;
-        retain_readable(&mut holds, reads_assets);
+        let Page { rows: holds, next_page_token, .. } = self.list_page(call).await?;
         Ok(Response::new(v1::ListHoldsResponse { holds, next_page_token }))
     }
 

@@ -49,7 +49,6 @@ pub(crate) struct Walk {
     parts: BTreeMap<u16, Cut>,
     recounts: BTreeMap<u16, Recount>,
     wanted: Option<Currency>,
-    reads_assets: bool,
     deadline: Instant,
     place: Place,
     /// Accounts and holds that were sent.
@@ -64,12 +63,11 @@ impl Walk {
         cut: u64,
         parts: BTreeMap<u16, Cut>,
         wanted: Option<Currency>,
-        reads_assets: bool,
         deadline: Instant,
     ) -> Self {
         let recounts = parts.keys().map(|shard| (*shard, Recount::default())).collect();
         let (place, sent) = (Place::Accounts(0, None), (0, 0));
-        Self { reads, shards, cut, parts, recounts, wanted, reads_assets, deadline, place, sent }
+        Self { reads, shards, cut, parts, recounts, wanted, deadline, place, sent }
     }
 
     /// The export as a stream, which holds `turn` until it ends.
@@ -180,10 +178,7 @@ impl Walk {
             Some(recount.compare(*shard, part))
         });
         let found: Vec<Discrepancy> = compared.flatten().collect();
-        let mut summary = all_summary(self.cut, &self.parts, self.sent, &found);
-        if let Some(audit) = &mut summary.audit {
-            wire::assets::retain_readable(&mut audit.sums, self.reads_assets);
-        }
+        let summary = all_summary(self.cut, &self.parts, self.sent, &found);
         let found = summary.audit.as_ref().map_or(0, |audit| audit.discrepancies.len());
         if found > 0 {
             tracing::error!(cut = self.cut, found, "the books do not add up");
@@ -192,7 +187,7 @@ impl Walk {
     }
 
     fn wants(&self, currency: Currency) -> bool {
-        self.wanted.map_or(self.reads_assets || !currency.is_asset(), |wanted| wanted == currency)
+        self.wanted.is_none_or(|wanted| wanted == currency)
     }
 
     fn next_shard(&self, shard: u16) -> Option<u16> {

@@ -1,11 +1,9 @@
 //! The service that reads transfers.
 
 use tonic::{Request, Response, Status};
-use wire::assets::retain_readable;
 use wire::proto::v1;
 use wire::proto::v1::transfers_server::Transfers;
 
-use crate::admission::reads_assets;
 use crate::api::Api;
 
 #[tonic::async_trait]
@@ -25,8 +23,7 @@ impl Transfers for Api {
     ) -> Result<Response<v1::ListTransfersResponse>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
         let transfers = self.reads.transfers(grant.tenant, caller.deadline);
-        let mut page = transfers.list(grant.context(), call.get_ref()).await?;
-        retain_readable(&mut page.transfers, reads_assets(&call));
+        let page = transfers.list(grant.context(), call.get_ref()).await?;
         Ok(Response::new(page))
     }
 

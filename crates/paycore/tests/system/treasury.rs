@@ -24,7 +24,7 @@ fn fails(cluster: &Cluster, words: &str, code: &str) {
 }
 
 #[test]
-fn a_released_client_still_lists_what_it_could() {
+fn every_client_reads_assets_and_the_kinds_of_accounts() {
     let cluster = Cluster::builder().shards(2).start();
     cluster.introduced();
     let [bank, wallet, issuer, member] = [id(1, 0), id(2, 1), id(3, 1), id(4, 0)];
@@ -49,10 +49,10 @@ fn a_released_client_still_lists_what_it_could() {
     assert_eq!([0, 1].map(|at| &sums[at]["overdrawn"]["amount"]), [3_000, 70]);
     assert_eq!(cluster.run("read-all").0, 0);
 
-    // The Python and TypeScript SDKs take any currency, and a listed kind.
     let list = |path| serde_json::from_str::<Value>(&get(&cluster.http, path).unwrap().1).unwrap();
     let accounts = list("/v1/accounts")["data"].as_array().unwrap().clone();
-    assert_eq!(accounts.iter().map(|it| &it["kind"]).collect::<Vec<_>>(), ["wallet"; 4]);
+    let external = accounts.iter().filter(|it| it["kind"] == "external");
+    assert_eq!((external.count(), accounts.len()), (2, 4));
     assert_eq!(list("/v1/transfers")["data"].as_array().unwrap().len(), 2);
     assert_eq!(list("/v1/assets")["assets"][0]["currency_code"], "PTS/0");
     let (status, body) =
@@ -64,15 +64,17 @@ fn a_released_client_still_lists_what_it_could() {
         let client = Client::connect(&endpoint).await.unwrap();
         let (filter, query) = (ListFilter::accounts(), ListQuery::default());
         assert_eq!(client.list_accounts(&filter, &query).await.unwrap().items.len(), 4);
-        assert_eq!(
-            without_the_header(endpoint).await,
-            [2, 1, 1, 1, 1].map(|rows| vec!["CNY"; rows])
-        );
+        for codes in generated_clients_currencies(endpoint).await {
+            assert!(
+                codes.contains(&"CNY".to_owned()) && codes.contains(&"PTS/0".to_owned()),
+                "{codes:?}"
+            );
+        }
     });
 }
 
-/// The currencies that a released Rust client gets: of accounts, holds, transfers, the audit, and a snapshot's holds.
-async fn without_the_header(endpoint: String) -> [Vec<String>; 5] {
+/// The currencies that a call without metadata gets: of accounts, holds, transfers, the audit, and a snapshot's holds.
+async fn generated_clients_currencies(endpoint: String) -> [Vec<String>; 5] {
     let channel =
         tonic::transport::Endpoint::from_shared(endpoint).unwrap().connect().await.unwrap();
     let mut lists = v1::lists_client::ListsClient::new(channel.clone());
@@ -80,14 +82,13 @@ async fn without_the_header(endpoint: String) -> [Vec<String>; 5] {
     let mut transfers = v1::transfers_client::TransfersClient::new(channel);
     let code = |money: &Option<v1::Money>| money.clone().unwrap().currency_code;
     let accounts = lists.list_accounts(v1::ListAccountsRequest::default()).await.unwrap();
-    assert!(accounts.get_ref().accounts.iter().all(|it| it.kind() == v1::AccountKind::Wallet));
+    assert!(accounts.get_ref().accounts.iter().any(|it| it.kind() == v1::AccountKind::External));
     let holds = lists.list_holds(v1::ListHoldsRequest::default()).await.unwrap();
     let transfers = transfers.list_transfers(v1::ListTransfersRequest::default()).await.unwrap();
     let audit = admin.audit(v1::AuditRequest {}).await.unwrap();
     let mut pieces = admin.read_all(v1::ReadAllRequest::default()).await.unwrap().into_inner();
     let mut all = Vec::new();
     while let Some(piece) = pieces.message().await.unwrap() {
-        assert!(!format!("{piece:?}").contains("PTS"), "{piece:?}");
         if let Some(v1::read_all_response::Piece::Holds(page)) = piece.piece {
             all.extend(page.holds.iter().map(|it| code(&it.hold.as_ref().unwrap().amount)));
         }

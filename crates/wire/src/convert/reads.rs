@@ -191,7 +191,7 @@ pub fn limited_account(
     Ok(shown)
 }
 
-/// The API's kind, and whether it is the account's own. A kind that the API does not list is sent as the nearest one on the same side.
+/// The API's kind, and whether `exact_kind` stays empty. A kind that the API does not list is sent as the nearest one on the same side.
 const fn listed_kind(kind: AccountKind) -> (v1::AccountKind, bool) {
     match kind {
         AccountKind::Wallet => (v1::AccountKind::Wallet, true),
@@ -211,7 +211,9 @@ const fn listed_kind(kind: AccountKind) -> (v1::AccountKind, bool) {
         AccountKind::BankIn(_) => (v1::AccountKind::BankIn, true),
         AccountKind::Endpoint => (v1::AccountKind::Endpoint, true),
         AccountKind::Reserve(_) => (v1::AccountKind::Reserve, true),
-        AccountKind::Overdraft | AccountKind::External => (v1::AccountKind::Wallet, false),
+        // Programs that were written for older gateways read these two from `exact_kind`.
+        AccountKind::Overdraft => (v1::AccountKind::Overdraft, false),
+        AccountKind::External => (v1::AccountKind::External, false),
         AccountKind::LenderFunding
         | AccountKind::OwnFunds
         | AccountKind::IncomePayable

@@ -203,7 +203,11 @@ fn differences((old, new): (&Exchange, &Exchange)) -> Vec<String> {
 pub(crate) fn compare(place: &str, old: &Value, new: &Value) -> Vec<String> {
     match (old, new) {
         (Value::Object(old), Value::Object(new)) => {
-            let stable = old.iter().filter(|(name, _)| !VOLATILE.contains(&name.as_str()));
+            // Earlier releases called an overdraft or external account a wallet.
+            let is_corrected = |name: &str| name == "kind" && old.contains_key("overdraft_limit");
+            let stable = old
+                .iter()
+                .filter(|(name, _)| !VOLATILE.contains(&name.as_str()) && !is_corrected(name));
             let field = |(name, old): (&String, &Value)| match new.get(name) {
                 Some(new) => compare(&format!("{place}.{name}"), old, new),
                 None => vec![format!("{place}.{name} is missing")],
