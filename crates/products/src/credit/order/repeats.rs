@@ -1,6 +1,7 @@
 //! Recognises a lender's correction that is sent again under a new key: by a second clerk, or by running a command twice.
 //!
-//! The reason is not compared. Two clerks word it differently, and it must stay erasable.
+//! The reason is not compared. Two clerks word it differently, and it must stay erasable. Nor is the kind, because one clerk
+//! may waive the charge that another forgives.
 
 use bincode::{Decode, Encode};
 use ledger::{Rejection, Time};
@@ -19,7 +20,6 @@ pub(super) struct RecentCorrections(Vec<Correction>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 struct Correction {
-    is_waiver: bool,
     minor: u64,
     until: Time,
 }
@@ -35,16 +35,16 @@ impl RecentCorrections {
         if !matches!(case.kind, CaseKind::Waived | CaseKind::Credited) {
             return Ok(());
         }
-        let (is_waiver, minor) = (case.kind == CaseKind::Waived, case.amount);
+        let minor = case.amount;
         self.0.retain(|it| now < it.until);
-        let same = self.0.iter().rfind(|it| (it.is_waiver, it.minor) == (is_waiver, minor));
+        let same = self.0.iter().rfind(|it| it.minor == minor);
         if let Some(&Correction { until, .. }) = same.filter(|_| names_amount) {
             return Err(Rejection::CorrectionRepeated { requested: minor, until });
         }
         if self.0.len() >= REMEMBERED_MAX {
             self.0.remove(0);
         }
-        self.0.push(Correction { is_waiver, minor, until: now.plus_ms(REPEAT_MS) });
+        self.0.push(Correction { minor, until: now.plus_ms(REPEAT_MS) });
         Ok(())
     }
 }

@@ -238,21 +238,21 @@ fn nothing_is_forgiven_during_a_dispute() {
 #[test]
 fn the_same_correction_applies_once_in_a_day() {
     let mut it = partly_repaid();
-    for decision in [Decision::Credit(100), Decision::WaiveIncludingPaid(100), Decision::Credit(50)]
+    for decision in [Decision::Credit(100), Decision::WaiveIncludingPaid(70), Decision::Credit(50)]
     {
         it.ask(&decide(decision)).unwrap();
     }
     it.scene.restart();
     for decision in [
         Decision::Credit(100),
-        Decision::CreditIncludingPaid(100),
+        Decision::CreditIncludingPaid(70),
         Decision::WaiveIncludingPaid(100),
     ] {
         assert_eq!(it.refused(&decide(decision)), "CORRECTION_REPEATED");
     }
     it.reach("02-22");
     it.ask(&decide(Decision::Credit(100))).unwrap();
-    assert_eq!((it.gained(), it.owes()), (-10_130, 19_750));
+    assert_eq!((it.gained(), it.owes()), (-10_160, 19_750));
 }
 
 #[test]
