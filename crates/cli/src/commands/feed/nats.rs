@@ -31,8 +31,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// Publish the tenant's events to NATS JetStream until interrupted
 ///
 /// Each event is published as a CloudEvent to PREFIX.SUBJECT.CHANGE, such as paycore.charge.paid, with its id as Nats-Msg-Id.
-/// A restart resumes after the last published event; --since and --cursor set only where a new stream starts. Run one feed for each
-/// stream, and let nothing else publish there. Each part of a divided feed needs a --stream and a --subject of its own.
+/// A restart resumes after the last published event; --since and --cursor set only where a new stream starts. The feed publishes only
+/// directly after its own last message. Each part of a divided feed needs a --stream and a --subject of its own.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore feed nats --nats-url nats://127.0.0.1:4222")]
 pub(super) struct Args {

@@ -10,7 +10,7 @@ use crate::commands::views::units;
 
 /// Open and read a customer's Pay Score, and handle incidents and appeals
 ///
-/// Every change prints the customer's report. It has the number, which a merchant must not see.
+/// Every change prints the customer's report. A merchant key can neither read nor change a score.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
