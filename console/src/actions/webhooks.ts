@@ -11,7 +11,7 @@ export const endpointPath = (account: string) => (account ? `${nameOf('accounts'
 const command = (account: string, verb: string, key?: string, operands: string[] = [], flags = {}) =>
   account ? paycore(`webhook ${verb}`, [account, ...operands], flags, key) : paycore(`feed webhook ${verb}`, operands, flags, key);
 
-/** The API replaces all settings, so the filter is sent again. A header's value cannot be read, and has to be typed. */
+/** A cluster that is not raised yet replaces all settings, so the filter is sent again. A header's value cannot be read, and has to be typed. */
 export const setEndpoint = (account: string, { url, types, without_postings, header_name: name }: Partial<Endpoint> = {}) =>
   action({
     title: t('Set the endpoint', '设置回调地址'),
@@ -65,8 +65,8 @@ export const rotateSecret = (account: string) =>
   action({
     title: t('Rotate the keys', '轮换密钥'),
     hint: t(
-      'This replaces the signing secret and the encryption key. The previous ones last for 24 hours, or until the next rotation.',
-      '将同时更换签名密钥和加密密钥。旧密钥保留 24 小时，再次轮换则立即失效。',
+      'This replaces the signing secret and the encryption key. The previous ones last for 24 hours, in which no other rotation is possible.',
+      '将同时更换签名密钥和加密密钥。旧密钥保留 24 小时，期间不能再次轮换。',
     ),
     fields: {},
     command: (_, key) => command(account, 'rotate', key),

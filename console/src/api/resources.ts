@@ -96,7 +96,7 @@ export interface Repayment {
   name: string; card: string; amount: Money; fee: Money; kind: string; state: string; progress: { stage: string; reach_time: string }[];
   payee?: string;
 }
-export interface CreditBill { number: number; state: string; due_date: string; unpaid: Money; unpaid_minimum: Money; total?: Money }
+export interface CreditBill { number: number; state: string; due_date: string; outstanding: Money; unpaid: Money; unpaid_minimum: Money; total?: Money }
 export interface CreditRates {
   annual_interest_ppm: number; daily_interest_ppm: number; daily_penalty_ppm: number; late_fee_ppm: number; late_fee_min?: Money; cost_cap_ppm: number;
   instalment_fees: { periods: number; fee_ppm: number }[];

@@ -17,7 +17,7 @@
       <th scope="row">{bill.due_date}</th>
       <td><Badge value={bill.state} /></td>
       <td class="number">{bill.total && money(bill.total)}</td>
-      <td class="number">{money(bill.unpaid)}</td>
+      <td class="number">{money(bill.outstanding)}</td>
     {/snippet}
   </Paged>
 </Panel>
