@@ -125,7 +125,7 @@ export async function customer(display_name, prepare = () => {}) {
   await api(`${account}/cards`, { bank: 'sim', number: '6200000000000005', label: 'Salary' });
   await prepare(account);
   await api(`${account}/password:set`, { new_password: PASSWORD });
-  await api(`${account}:protect`, {});
+  await api(`${account}:protect`, { keep_unverified_cards: true });
   return account;
 }
 

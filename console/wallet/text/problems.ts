@@ -34,6 +34,8 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
   ORDER_NOT_FOUND: ['This does not exist. Check the link.', '内容不存在，请检查链接。'],
   ORDER_NOT_PAYABLE: ['The order is already paid, closed or expired.', '订单已支付、已关闭或已过期。'],
   PAYMENT_IN_PROGRESS: ['Your card is already paying this. Wait for your bank.', '银行卡正在支付该订单，请等待银行结果。'],
+  REPAYMENT_IN_PROGRESS: ['A repayment of this card is under way. Wait for your bank, then check the bill.', '此卡有一笔还款正在处理，请等待银行结果后再查看账单。'],
+  CURRENCY_WITHOUT_LIMITS: ['Payments in this currency are not available yet.', '暂不支持以该币种付款。'],
   SCHEDULE_CONFLICT: ['A card cannot have both planned repayments and autopay of a fixed amount. End one first.', '预约还款与固定金额自动还款不能同时使用，请先取消其中一项。'],
   NOT_A_BILLER: ['This biller no longer sends bills here.', '该缴费单位已停止服务。'],
   BILL_LINK_EXISTS: ['You have already linked this number.', '该户号已绑定。'],

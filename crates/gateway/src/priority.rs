@@ -122,6 +122,7 @@ pub(crate) fn of_customer(action: &Action) -> Priority {
 fn of_authorized(payee: Payee) -> Priority {
     match payee {
         Payee::Account(payee) => of_payee(payee),
+        Payee::DirectedEnvelope(envelope, _) => of_payee(envelope.payee()),
         Payee::Card(_) | Payee::AccountOnCredit(..) => Priority::Merchant,
         Payee::TopUp(_) | Payee::CardOnCredit(..) => Priority::Payment,
     }

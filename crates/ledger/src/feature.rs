@@ -344,6 +344,16 @@ features! {
         ExclusiveCardPayments,
         /// A card takes both a plan and an autopay of a fixed amount, and both are paid whatever its bill is.
         ExclusiveSchedules,
+        /// A card's bill can be repaid while an earlier repayment of that card is under way.
+        ExclusiveRepayments,
+        /// Credit can pay an ordinary account that has a password, a handle or a checked face.
+        PersonalAccounts,
+        /// The operator's reset of a password leaves the cards' autopays and plans.
+        ResetSchedules,
+        /// An authorization of an envelope names no receivers, and pays any.
+        AuthorizedReceivers,
+        /// Customers' limits and minimum fees are the same number of minor units in every currency.
+        CurrencyLimits,
         /// A service authorization that names no daily total or no expiry has none.
         BoundedGrants,
         /// A waiver or a credit above the debt is paid out, and one that repeats another applies again.

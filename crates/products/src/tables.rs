@@ -33,6 +33,7 @@ mod applied;
 mod authorizations;
 mod changes;
 mod credit;
+mod currencies;
 mod parsed;
 pub(crate) mod policy;
 pub(crate) mod score;
@@ -42,11 +43,12 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use ledger::directory::Name;
-use ledger::{AMOUNT_MAX, AccountId, Directory, TenantId, Time};
+use ledger::{AMOUNT_MAX, AccountId, Currency, Directory, TenantId, Time};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use self::currencies::{LIMIT_CURRENCIES, LimitCurrencies, Scale};
 use self::parsed::parsed;
 use crate::model::calendar::{BusinessDate, MINUTES_A_DAY};
 use crate::model::rate::{Fee, Rate};
@@ -58,6 +60,7 @@ pub use changes::{Change, changes, complete, resets};
 pub use credit::{
     CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, has_application_policy,
 };
+pub(crate) use currencies::has_limits;
 pub use score::{SCORE, ScoreTable, Uplift};
 
 pub const CARDS: &str = "cards";
@@ -200,8 +203,19 @@ impl Default for Payments {
 
 impl Payments {
     #[must_use]
-    pub fn at(directory: &Directory, now: Time) -> Self {
-        sound_or_default(directory, PAYMENTS, now, Self::is_sound)
+    pub fn at(directory: &Directory, currency: Currency, now: Time) -> Self {
+        let mut table = sound_or_default(directory, PAYMENTS, now, Self::is_sound);
+        if let Some(scale) = Scale::at(directory, currency, now) {
+            scale.convert([
+                &mut table.static_code_day_max_minor,
+                &mut table.code_day_max_minor,
+                &mut table.confirmed_code_day_max_minor,
+                &mut table.class_1_ever_max_minor,
+                &mut table.class_2_year_max_minor,
+                &mut table.class_3_year_max_minor,
+            ]);
+        }
+        table
     }
 
     /// The daily limit for codes other than static ones.
@@ -245,8 +259,21 @@ impl Cost {
 
 impl Cards {
     #[must_use]
-    pub fn at(directory: &Directory, now: Time) -> Self {
-        sound_or_default(directory, CARDS, now, Self::is_sound)
+    pub fn at(directory: &Directory, currency: Currency, now: Time) -> Self {
+        let mut table = sound_or_default(directory, CARDS, now, Self::is_sound);
+        if let Some(scale) = Scale::at(directory, currency, now) {
+            let repayment = table.repayment.get_or_insert_with(|| applied::repayment(now));
+            scale.convert(&mut table.day_max_minor);
+            scale.convert([
+                &mut table.order_max_minor,
+                &mut table.others_order_max_minor,
+                &mut table.others_month_max_minor,
+                &mut repayment.fee_min_minor,
+                &mut repayment.month_free_minor,
+                &mut table.withdrawal.fee_min_minor,
+            ]);
+        }
+        table
     }
 
     #[must_use]
@@ -354,6 +381,9 @@ pub fn check(name: &str, content: &str) -> Result<(), String> {
             let table: Authorizations = read(content).map_err(|why| why.to_string())?;
             wrong(table.is_sound())
         }
+        LIMIT_CURRENCIES => {
+            read::<LimitCurrencies>(content).map_err(|why| why.to_string())?.check()
+        }
         SCORE => read::<ScoreTable>(content).map_err(|why| why.to_string())?.check(),
         BANK_DAYS => {
             let table: BankDays = read(content).map_err(|why| why.to_string())?;
@@ -390,7 +420,7 @@ mod tests {
         }
         let fee = |day: u32| {
             let date = BusinessDate::default().plus_days(day);
-            let cards = Cards::at(&directory, date.start().plus_ms(DAY_MS / 2));
+            let cards = Cards::at(&directory, Currency::CNY, date.start().plus_ms(DAY_MS / 2));
             let most = cards.order_max(false);
             let cost = cards.repayment().cost(date, Funding::Card, 1_000_000, Used::NONE, most);
             cost.unwrap().fee

@@ -26,6 +26,14 @@ pub enum Split {
     Directed(Vec<(AccountId, Amount)>),
 }
 
+pub(crate) fn directed_shares(shares: &[(AccountId, Amount)]) -> Vec<v1::DirectedShare> {
+    let share = |&(receiver, amount): &(AccountId, Amount)| v1::DirectedShare {
+        account: account_name(receiver),
+        units_minor: i64::try_from(amount.minor()).unwrap_or(i64::MAX),
+    };
+    shares.iter().map(share).collect()
+}
+
 /// An envelope to create and fund. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NewEnvelope {
@@ -41,17 +49,13 @@ impl NewEnvelope {
             Split::Lucky(count) => (v1::EnvelopeSplit::Lucky, count, Vec::new()),
             Split::Directed(named) => (v1::EnvelopeSplit::Directed, 0, named),
         };
-        let receivers = receivers.into_iter().map(|(receiver, amount)| v1::DirectedShare {
-            account: account_name(receiver),
-            units_minor: i64::try_from(amount.minor()).unwrap_or(i64::MAX),
-        });
         let message = v1::CreateEnvelopeRequest {
             idempotency_key: crate::new_key(),
             sender_account: account_name(sender),
             amount: Some(amount.into()),
             share_count,
             split: split.into(),
-            receivers: receivers.collect(),
+            receivers: directed_shares(&receivers),
             from_card: String::new(),
             is_within_limits: false,
             ttl: None,

@@ -16,14 +16,36 @@ use crate::error::Error;
 use crate::posted::Posted;
 
 impl Client {
-    /// Makes an account a protected wallet. `key` is the idempotency key.
+    /// Makes an account a protected wallet, unless it has cards whose holder is not verified. `key` is the idempotency key.
     ///
     /// # Errors
     /// As [`Client::send`].
     pub async fn protect_wallet(&self, account: AccountId, key: &str) -> Result<Posted, Error> {
+        self.protect(account, false, key).await
+    }
+
+    /// As [`Self::protect_wallet`], for a caller who has verified the holder of each bound card.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn protect_wallet_keeping_cards(
+        &self,
+        account: AccountId,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        self.protect(account, true, key).await
+    }
+
+    async fn protect(
+        &self,
+        account: AccountId,
+        keep_unverified_cards: bool,
+        key: &str,
+    ) -> Result<Posted, Error> {
         let message = v1::ProtectWalletRequest {
             idempotency_key: key.to_owned(),
             account: account_name(account),
+            keep_unverified_cards,
         };
         self.write(Call::of(&message)).await
     }

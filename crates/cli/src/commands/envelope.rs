@@ -161,9 +161,12 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
 }
 
 /// Parses a share such as `acc_wang=5.20`.
-fn named_share(text: &str, context: &CliContext<'_>) -> Result<(AccountId, String), Failure> {
+pub(super) fn named_share(
+    text: &str,
+    context: &CliContext<'_>,
+) -> Result<(AccountId, String), Failure> {
     let (receiver, amount) = text.split_once('=').ok_or_else(|| {
-        Failure::coded("INVALID_FIELD", format!("--for `{text}` is not RECEIVER=AMOUNT"))
+        Failure::coded("INVALID_FIELD", format!("`{text}` is not RECEIVER=AMOUNT"))
             .with_hint("write it like acc_wang=5.20".to_owned())
     })?;
     Ok((context.account(receiver)?, amount.to_owned()))

@@ -24,7 +24,7 @@ pub struct Args {
     /// Payer's account alias or id
     #[arg(value_name = "PAYER")]
     payer: String,
-    /// Account, charge id, or text of a QR code (`paycore:…`, see `paycore code`)
+    /// Account, @handle, +phone number, charge id, or text of a QR code (`paycore:…`, see `paycore code`)
     #[arg(value_name = "PAYEE")]
     payee: String,
     /// Amount, such as 30.00
@@ -49,7 +49,13 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let payer = context.account(&args.payer)?;
     let money = read_money(&args.amount, &args.currency)?;
-    let payee = context.payee(&args.payee)?;
+    let payee = if args.payee.starts_with(['@', '+']) {
+        app::block_on(async {
+            Ok(context.connect().await?.find_payee(&args.payee).await?.account)
+        })?
+    } else {
+        context.payee(&args.payee)?
+    };
     let new = NewPayment::new(payer, payee, money);
     let new = if args.confirmed { new.confirmed() } else { new };
     app::block_on(async {

@@ -32,7 +32,13 @@ pub struct Args {
 enum Command {
     /// Make an account a protected wallet
     #[command(after_help = "Example:\n  paycore wallet protect acc_mei")]
-    Protect(Switch),
+    Protect {
+        #[command(flatten)]
+        args: Switch,
+        /// State that you have verified the holder of each card that `card bind` has bound
+        #[arg(long)]
+        keep_unverified_cards: bool,
+    },
     /// Switch protection off, with the password
     #[command(after_help = "Example:\n  paycore wallet unprotect acc_mei")]
     Unprotect(Switch),
@@ -141,10 +147,14 @@ enum Setting {
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(invocation)?;
     match &args.command {
-        Command::Protect(args) => {
+        Command::Protect { args, keep_unverified_cards } => {
             let account = context.account(&args.account)?;
             send("protected", &args.key, context, async |client, key| {
-                client.protect_wallet(account, key).await
+                if *keep_unverified_cards {
+                    client.protect_wallet_keeping_cards(account, key).await
+                } else {
+                    client.protect_wallet(account, key).await
+                }
             })
         }
         Command::Unprotect(args) => {

@@ -41,7 +41,7 @@ impl Api {
             Err(status) => return Err(status),
         };
         let now = self.now(deadline).await?;
-        let table = Cards::at(&*self.reads.known(context)?, now);
+        let table = Cards::at(&*self.reads.known(context)?, account.currency, now);
         let quote = FeeQuote::new(kind, minor, &records, &table, now).ok_or_else(wrong_kind)?;
         let money = |minor| {
             let units_minor = i64::try_from(minor).unwrap_or(i64::MAX);

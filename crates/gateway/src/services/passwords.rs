@@ -194,7 +194,27 @@ impl Api {
             change
         });
         let changes: Vec<_> = changes.collect();
-        Ok(self.ask_once(changes, caller).await?)
+        let deadline = caller.deadline;
+        if olds != [None] || !self.replaces_password(owner, &news, deadline).await? {
+            return Ok(self.ask_once(changes, caller).await?);
+        }
+        // A thief may have authorized a service. The first pass is what a retry repeats, and the second ends what was given meanwhile.
+        Box::pin(self.withdraw_services(grant, owner.account, deadline)).await?;
+        let posted = self.ask_once(changes, caller).await?;
+        Box::pin(self.withdraw_services(grant, owner.account, deadline)).await?;
+        Ok(posted)
+    }
+
+    /// Whether the account has a password that is none of these. So neither a first password nor its retry is a reset.
+    async fn replaces_password(
+        &self,
+        owner: PasswordOwner,
+        news: &[Option<Proof>],
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        let record = self.customer_record(owner.tenant, owner.account, deadline).await?;
+        let stored = record.and_then(|record| record.password);
+        Ok(stored.is_some_and(|it| !news.iter().flatten().any(|new| it.has_proof(*new))))
     }
 
     /// The proofs of a password that a customer entered. If the ledger has one of them, it comes

@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 
-use ledger::{Account, AccountId, ChildScan, Direction, RiskRecord};
+use ledger::{Account, AccountId, ChildScan, Direction, Rejection, RiskRecord};
 use products::customer::Body;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
@@ -14,7 +14,9 @@ use wire::proto::v1;
 use wire::proto::v1::security_server::Security;
 
 use crate::api::{Api, refused};
+use crate::auth::Grant;
 use crate::reads::ReadOptions;
+use crate::write::{Caller, WriteResult};
 
 /// Risk decisions in a status: one screen.
 const RISK_DECISIONS_MAX: u16 = 20;
@@ -43,6 +45,31 @@ impl Api {
             }
         }
         Ok((rows, true))
+    }
+
+    /// Withdraws an account's authorizations of services, each as its customer would, so that its merchant is told.
+    pub(super) async fn withdraw_services(
+        &self,
+        grant: &Grant,
+        id: AccountId,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let request = |account, query| v1::ListServiceAuthorizationsRequest { query, account };
+        let (services, _) = self.rows_beside(id, grant.context(), request, deadline).await?;
+        let name = convert::account_name(id);
+        for granted in services.into_iter().filter(|it| it.account == name && it.authorized) {
+            let at = granted.authorize_time.unwrap_or_default();
+            let withdrawal = v1::WithdrawServiceAuthorizationRequest {
+                idempotency_key: format!("password reset/{}.{}", at.seconds, at.nanos),
+                account: granted.account,
+                service: granted.service,
+            };
+            let written = self.writer.write(grant.read(&withdrawal), Caller::from(deadline)).await;
+            if !written.is_rejected(Rejection::ServiceNotAuthorized) {
+                written?;
+            }
+        }
+        Ok(())
     }
 
     async fn credit_autopays(

@@ -4,13 +4,16 @@ use ledger::directory::{Name, SUPPORT_URL_BYTES_MAX};
 use ledger::{Feature, Rejection};
 use products::customer::Action;
 use products::customer::wallet::WalletAction;
+use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::device_keys::{NewDeviceKey, point};
 use wire::convert::{self, Forbidden, NewAuthorization, NewStanding, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
+use wire::status;
 
 use crate::api::{Api, refused, respond};
+use crate::auth::Grant;
 use crate::reads::ReadOptions;
 use crate::services::checkouts::web_address;
 use crate::write::WriteResult;
@@ -32,6 +35,31 @@ fn check_support_url(url: &str) -> Result<(), String> {
     Err(invalid::text(url, "is not a support address", expected))
 }
 
+impl Api {
+    /// A protected wallet binds only verified cards, so it must not inherit others unnoticed.
+    async fn check_cards_verified(
+        &self,
+        grant: &Grant,
+        asked: &v1::ProtectWalletRequest,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let (context, intent) = (grant.context(), grant.read(asked).map_err(refused)?);
+        let id = convert::named_account("account", &asked.account, context).map_err(refused)?;
+        let Some(body) = self.customer_record(context.tenant, id, deadline).await? else {
+            return Ok(());
+        };
+        if body.cards.iter().all(|card| card.is_others || body.is_verified(card.id)) {
+            return Ok(());
+        }
+        let options = ReadOptions::fresh(deadline);
+        let (account, _) = self.reads.account_by_id(context.tenant, id, options).await?;
+        if account.protected || self.reads.is_known(&intent.request.scoped_key(), deadline).await? {
+            return Ok(());
+        }
+        Err(status::rejection(&Rejection::UnverifiedCards, false))
+    }
+}
+
 #[tonic::async_trait]
 impl Wallets for Api {
     async fn protect_wallet(
@@ -42,6 +70,9 @@ impl Wallets for Api {
         // Without passwords the wallet could neither pay nor be unprotected.
         self.passwords()?;
         let asked = call.get_ref();
+        if !asked.keep_unverified_cards {
+            self.check_cards_verified(&grant, asked, caller.deadline).await?;
+        }
         self.change_customer(&grant, asked, &asked.idempotency_key, &asked.account, caller)
             .await
             .map(Response::new)
@@ -67,6 +98,12 @@ impl Wallets for Api {
             .map_err(refused)?;
         if new.pays_unbound_card() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
+        }
+        let slots = [new.owner.account.slot()];
+        if new.names_receivers()
+            && !self.reads.has(Feature::AuthorizedReceivers, &slots, caller.deadline).await?
+        {
+            new.drop_receivers();
         }
         self.writer.make_authorized(&mut new, &caller).await?;
         let posted = if let Some(password) = new.password.clone() {

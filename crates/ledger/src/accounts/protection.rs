@@ -44,6 +44,9 @@ pub trait Guard {
 
     fn has_password(&self, record: &Order) -> bool;
 
+    /// Whether the record has something that only a person's account has.
+    fn is_personal(&self, record: &Order) -> bool;
+
     /// Whether the wallet has enrolled the key of a signature.
     fn has_device_key(&self, record: &Order, signed: &Signed) -> bool;
 
@@ -240,6 +243,11 @@ impl Ledger {
             && !self.directory.is_on(Setting::UnboundConsent, account.tenant)
             && self.record_of(account).is_some_and(|(guard, record)| guard.has_password(&record));
         if needs_consent { Err(Rejection::PasswordNeeded) } else { Ok(()) }
+    }
+
+    pub(crate) fn has_personal_record(&self, account: &Account) -> bool {
+        self.has(Feature::PersonalAccounts)
+            && self.record_of(account).is_some_and(|(guard, record)| guard.is_personal(&record))
     }
 
     pub(crate) fn set_protected(&mut self, id: AccountId, protected: bool) {

@@ -948,8 +948,8 @@ generate::rejections! {
         #[action("If the date of birth is wrong, correct birth_date in the customer's identity.")]
         BorrowerUnderAge,
         #[code("PAYEE_NOT_MERCHANT", 610, PRECONDITION)]
-        #[error("credit pays only merchants, and the payee is a personal wallet: it is protected or has a Pay Score")]
-        #[action("Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets.")]
+        #[error("credit pays only merchants, and the payee is a personal wallet: it is protected, or has a Pay Score, a password, a handle or a checked face")]
+        #[action("Pay from the wallet, or draw the amount first. A shop needs an account with none of these, or one with buckets.")]
         PayeeNotMerchant,
         #[code("RETURN_ALREADY_REQUESTED", 650, PRECONDITION)]
         #[error("the customer has already requested a return of this service order")]
@@ -1072,6 +1072,18 @@ generate::rejections! {
         #[error("header: missing; the endpoint has one, which is never sent to another URL")]
         #[action("Send the header for the new URL, or `clear_header`, with a new idempotency key.")]
         HeaderOmitted,
+        #[code("REPAYMENT_IN_PROGRESS", 750, PRECONDITION)]
+        #[error("portion: another repayment of this card is under way, so its bill may not show what is left to pay")]
+        #[action("Wait until that repayment has ended, read the bill again, and use a new idempotency key.")]
+        RepaymentInProgress,
+        #[code("CURRENCY_WITHOUT_LIMITS", 751, PRECONDITION)]
+        #[error("customers' limits are in CNY, and no table converts them to the account's currency")]
+        #[action("Have the operator name the currency in the table `limit_currencies`. Then use a new idempotency key.")]
+        CurrencyWithoutLimits,
+        #[code("UNVERIFIED_CARDS", 752, PRECONDITION)]
+        #[error("account: it has cards whose holder is not verified, and the protected wallet could debit them")]
+        #[action("Verify or unbind them (`paycore card verify`). If you have verified the holder yourself, set `keep_unverified_cards`. The idempotency key stays free.")]
+        UnverifiedCards,
     }
 }
 

@@ -92,7 +92,7 @@ async fn open_all(client: &Client) -> Result<Vec<(&'static str, AccountId)>, Err
         Box::pin(open_account(client, alias, OPENING, async |id| {
             client.ask_password(&PasswordRequest::set(id, None, Some(PASSWORD))).await?;
             if !client.protection(id).await?.is_protected {
-                client.protect_wallet(id, &key("protect")).await?;
+                client.protect_wallet_keeping_cards(id, &key("protect")).await?;
             }
             Ok(())
         }))

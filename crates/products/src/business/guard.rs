@@ -47,6 +47,12 @@ impl Guard for WalletGuard {
         Body::of(record).password.is_some()
     }
 
+    /// Not cards or an owner: a shop withdraws to a card, and may belong to a person.
+    fn is_personal(&self, record: &Order) -> bool {
+        let body = Body::of(record);
+        body.password.is_some() || body.handle().is_some() || body.identity.is_face_checked
+    }
+
     fn has_device_key(&self, record: &Order, signed: &Signed) -> bool {
         Body::of(record).has_device_key(signed)
     }

@@ -78,7 +78,7 @@ pub enum Action {
     BillLink(LinkAction),
 }
 
-/// How a customer chose the amount of a repayment 全额或部分还款. It is not checked, because the bill may
+/// How a customer chose the amount of a repayment 全额或部分还款. The amount is not checked, because the bill may
 /// have changed since the customer saw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Portion {

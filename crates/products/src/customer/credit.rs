@@ -92,11 +92,11 @@ impl<'a> Borrower<'a> {
     }
 
     pub(crate) fn card_order_max(&self) -> u64 {
-        Cards::at(self.present.directory, self.present.now).order_max(false)
+        Cards::at(self.present.directory, self.line.currency, self.present.now).order_max(false)
     }
 
     pub(crate) fn withdrawal_fee(&self) -> Fee {
-        Cards::at(self.present.directory, self.present.now).withdrawal()
+        Cards::at(self.present.directory, self.line.currency, self.present.now).withdrawal()
     }
 
     /// A rejection changes nothing.
@@ -130,13 +130,15 @@ impl<'a> Borrower<'a> {
             body.check_unlocked(present.now)?;
         }
         let payee = self.payee(&body, usage, amount);
-        let consent = payee.map(|payee| match body.authorize(payee, amount, way, present) {
-            Err(Rejection::AuthorizationNeeded)
-                if present.allows_unbound_consent(self.line.tenant) =>
-            {
-                body.authorize(payee.without_credit(), amount, way, present)
+        let consent = payee.map(|payee| {
+            match body.authorize(payee, amount, way, self.line.currency, present) {
+                Err(Rejection::AuthorizationNeeded)
+                    if present.allows_unbound_consent(self.line.tenant) =>
+                {
+                    body.authorize(payee.without_credit(), amount, way, self.line.currency, present)
+                }
+                consent => consent,
             }
-            consent => consent,
         });
         let consent = consent.transpose()?.unwrap_or_default();
         let mut limits = self.limits(&body, usage, consent.is_verified);
@@ -179,7 +181,7 @@ impl<'a> Borrower<'a> {
     fn limits(&self, body: &Body, usage: CreditUse, is_verified: bool) -> Vec<Cap> {
         let Present { now, directory, .. } = self.present;
         let is_protected = self.present.is_protected(self.account);
-        let table = Payments::at(directory, now);
+        let table = Payments::at(directory, self.line.currency, now);
         let own = Some(body.own_limit());
         let mut of_class = body.class_limits(&table);
         let limits = match usage {
@@ -187,7 +189,9 @@ impl<'a> Borrower<'a> {
                 [own, way.limit(&table, is_verified || (is_confirmed && !is_protected))]
             }
             CreditUse::Collection => [own, None],
-            CreditUse::Draw(Some(_), _) => [own, Some(body.card_limit(directory, now))],
+            CreditUse::Draw(Some(_), _) => {
+                [own, Some(body.card_limit(directory, self.line.currency, now))]
+            }
             CreditUse::Draw(None, _) | CreditUse::Repayment { top_up: 1.., .. } => {
                 of_class = body.top_up_limits(&table);
                 [None, None]

@@ -66,6 +66,11 @@ impl Leveled for WalletAction {
     fn level(&self) -> u32 {
         let feature = match self {
             Self::Protect | Self::Unprotect(_) | Self::Revoke(_) => Feature::ProtectedWallets,
+            Self::Authorize { payments, .. }
+                if payments.iter().any(|(payee, _)| payee.receivers().is_some()) =>
+            {
+                Feature::AuthorizedReceivers
+            }
             Self::Authorize {
                 verification: Verification::Signed | Verification::Attested(Method::DeviceKey),
                 ..

@@ -1,6 +1,6 @@
 //! Limits and fees for money that moves between a customer's account and cards.
 
-use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection, Time};
+use ledger::{AccountKind, Draw, Feature, Limit, Making, Order, Present, Rejection, Time};
 
 use super::action::Wanted;
 use super::body::{Body, Card};
@@ -52,12 +52,26 @@ impl Body {
         present: Present<'_>,
     ) -> Result<(repayment::Terms, Option<ledger::Report>), Rejection> {
         payers_card(self, card)?;
-        let consent = self.authorize(Payee::Card(card), amount, super::Way::Online, present)?;
+        let consent = self.authorize(
+            Payee::Card(card),
+            amount,
+            super::Way::Online,
+            record.currency,
+            present,
+        )?;
         let wanted = Wanted { kind: Kind::Withdrawal, card, from: None, amount, currency };
         let making =
             moves_within(self, wanted, consent.limit, Origin::requested(None), record, present)?;
         let terms = ledger::codec::get_hot(&making.terms).map_err(|_| Rejection::InvalidCommand)?;
         Ok((terms, consent.event))
+    }
+
+    /// Whether a card's bill may include money that is on its way to the card.
+    pub(super) fn is_bill_in_doubt(&self, card: CardId, present: Present<'_>) -> bool {
+        present.has(Feature::ExclusiveRepayments)
+            && self
+                .bank_card(card)
+                .is_ok_and(|(card, _)| repayment::is_under_way(self.account, &card, present))
     }
 
     fn bank_card(&self, id: CardId) -> Result<(BankCard, bool), Rejection> {
@@ -108,7 +122,7 @@ pub(super) fn moves_within(
     let Present { now, directory, .. } = present;
     let others = Others::of(body.owner, customer, present);
     let (account, requested, today) = (body.account, amount.minor(), BusinessDate::at(now));
-    let table = Cards::at(directory, now);
+    let table = Cards::at(directory, customer.currency, now);
     let (named, is_others) = body.bank_card(card)?;
     let most = table.order_max(is_others);
     if requested > most {
@@ -147,7 +161,7 @@ pub(super) fn moves_within(
     let mut limits: Vec<_> = limits.chain(consent_limit).collect();
     if present.is_protected(account) {
         let of_class = if to.is_some() { Body::class_limits } else { Body::top_up_limits };
-        limits.extend(of_class(body, &Payments::at(directory, now)));
+        limits.extend(of_class(body, &Payments::at(directory, customer.currency, now)));
     }
     let mut counted = body.count(today, requested, &limits, &others)?;
     counted.origin = origin;

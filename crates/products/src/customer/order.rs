@@ -297,8 +297,15 @@ fn moved(
     order: &Order,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
+    if matches!(portion, Some(Portion::Full | Portion::Minimum))
+        && body.is_bill_in_doubt(wanted.card, present)
+    {
+        return Err(Rejection::RepaymentInProgress);
+    }
+    body.check_currency(order, present)?;
     let payee = if wanted.kind == Kind::TopUp { Payee::TopUp } else { Payee::Card };
-    let consent = body.authorize(payee(wanted.card), wanted.amount, Way::Online, present)?;
+    let consent =
+        body.authorize(payee(wanted.card), wanted.amount, Way::Online, order.currency, present)?;
     let origin = Origin::requested(portion);
     let makes = money::moves_within(&mut body, wanted, consent.limit, origin, order, present)?;
     Ok(body.step().with(Effect::Make(makes)).report(consent.event))

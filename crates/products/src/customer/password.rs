@@ -147,9 +147,14 @@ pub(super) fn change(
     }
     // Setting the first password does not end the customer's session.
     let revoked = body.password.and_then(|_| body.access.end_sessions(body.account));
+    // Setting the same password again only lifts its lock.
+    let is_reset = old.is_none() && body.password.is_some_and(|it| Some(it.proof) != new);
     body.password = new.map(Password::new);
     body.shown_until = Time(0);
-    let effects = body.revoke_all_and_report(present);
+    let mut effects = body.revoke_all_and_report(present);
+    if is_reset && present.has(Feature::ResetSchedules) {
+        effects.extend(body.end_schedules());
+    }
     body.end_verification();
     let changed = EventKind::PasswordChanged.to(body.account);
     Ok(Step { effects, ..body.step() }.with(revoked).report(changed))

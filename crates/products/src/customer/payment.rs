@@ -119,10 +119,13 @@ pub(super) fn pay(
     let consent = match grounds {
         Grounds::ServiceOrder(_) => Consent::default(),
         Grounds::Mandate(link) => body.use_mandate(link, Payee::of(payee), amount, now)?,
-        Grounds::Request => body.authorize(Payee::of(payee), amount, way, present)?,
+        Grounds::Request => {
+            body.check_currency(customer, present)?;
+            body.authorize(Payee::of(payee), amount, way, currency, present)?
+        }
     };
     let is_confirmed = consent.is_verified || (is_confirmed && !is_protected);
-    let table = Payments::at(directory, now);
+    let table = Payments::at(directory, currency, now);
     let mut limits = Vec::with_capacity(5);
     limits.push(body.own_limit());
     limits.extend(way.limit(&table, is_confirmed));

@@ -30,6 +30,7 @@ pub use order::{Action, Body, NewEnvelope, PAY_MS, Split, Terms, receiver};
 pub use crate::model::ids::on_shard_of;
 
 use crate::division;
+use crate::model::ids::digest;
 use opened::Opened;
 
 /// The largest share, in minor units: 200 yuan.
@@ -54,6 +55,15 @@ pub enum Division {
 pub struct Share {
     pub receiver: AccountId,
     pub amount: Amount,
+}
+
+/// Identifies named shares, in whatever order they are listed.
+#[must_use]
+pub fn digest_of(named: &[Share]) -> u128 {
+    let mut shares: Vec<_> =
+        named.iter().map(|share| (share.receiver.to_u128(), share.amount.minor())).collect();
+    shares.sort_unstable();
+    digest(&("paycore/envelope-receivers", shares))
 }
 
 /// The result of a claim.

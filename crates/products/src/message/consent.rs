@@ -59,6 +59,8 @@ pub enum Payee {
     AccountOnCredit(AccountId, CreditTerms),
     /// A bound card, to which credit is drawn.
     CardOnCredit(CardId, CreditTerms),
+    /// An envelope for named receivers, with the digest of their shares.
+    DirectedEnvelope(OrderId, u128),
 }
 
 /// The debt that an authorized payment creates.
@@ -76,7 +78,10 @@ impl Payee {
         match self {
             Self::Account(account) => Some(Self::AccountOnCredit(account, terms)),
             Self::Card(card) => Some(Self::CardOnCredit(card, terms)),
-            Self::TopUp(_) | Self::AccountOnCredit(..) | Self::CardOnCredit(..) => None,
+            Self::TopUp(_)
+            | Self::AccountOnCredit(..)
+            | Self::CardOnCredit(..)
+            | Self::DirectedEnvelope(..) => None,
         }
     }
 
@@ -85,7 +90,7 @@ impl Payee {
         match self {
             Self::AccountOnCredit(account, _) => Self::Account(account),
             Self::CardOnCredit(card, _) => Self::Card(card),
-            Self::Account(_) | Self::Card(_) | Self::TopUp(_) => self,
+            Self::Account(_) | Self::Card(_) | Self::TopUp(_) | Self::DirectedEnvelope(..) => self,
         }
     }
 
@@ -94,8 +99,20 @@ impl Payee {
     pub const fn credit(self) -> Option<CreditTerms> {
         match self {
             Self::AccountOnCredit(_, terms) | Self::CardOnCredit(_, terms) => Some(terms),
-            Self::Account(_) | Self::Card(_) | Self::TopUp(_) => None,
+            Self::Account(_) | Self::Card(_) | Self::TopUp(_) | Self::DirectedEnvelope(..) => None,
         }
+    }
+
+    /// The same payee, whoever receives its shares.
+    #[must_use]
+    pub fn without_receivers(self) -> Self {
+        if let Self::DirectedEnvelope(id, _) = self { Self::Account(id.payee()) } else { self }
+    }
+
+    /// The digest of the shares that it names, if it names any.
+    #[must_use]
+    pub const fn receivers(self) -> Option<u128> {
+        if let Self::DirectedEnvelope(_, digest) = self { Some(digest) } else { None }
     }
 
     #[must_use]
@@ -108,6 +125,9 @@ impl Payee {
     /// hash alone, so that they are the same before and after [`ledger::Feature::LocalEnvelopes`].
     #[must_use]
     pub fn on_shard_of(self, payer: AccountId) -> Self {
+        if let Self::DirectedEnvelope(id, digest) = self {
+            return Self::DirectedEnvelope(ids::on_shard_of(payer, id), digest);
+        }
         self.envelope().map_or(self, |id| Self::of(ids::on_shard_of(payer, id).payee()))
     }
 

@@ -10,6 +10,7 @@ mod refunds;
 mod settlement;
 mod stored;
 mod suspense;
+mod under_way;
 
 pub use course::{Bank, Course, Move};
 pub(crate) use order::Repayments;
@@ -20,6 +21,7 @@ pub use order::{
 pub use settlement::{SETTLE_DAYS_MAX, settlement};
 pub(crate) use suspense::uncollected;
 pub use suspense::{clearing, correction};
+pub(crate) use under_way::is_under_way;
 
 pub use crate::event::repayment::{Kind, State};
 pub use crate::tables::tariff::{

@@ -35,7 +35,7 @@ use crate::feature;
 use crate::model::ids::is_closure;
 use crate::repayment::course::{Bank, Course, Goal, Move};
 use crate::repayment::refunds::{self, Refunds};
-use crate::repayment::{credit, settlement, suspense};
+use crate::repayment::{credit, settlement, suspense, under_way};
 use crate::tables::Cards;
 use crate::tables::tariff::Funding;
 
@@ -309,7 +309,8 @@ impl Product for Repayments {
             }
             State::Done | State::Refunded => None,
         });
-        Links { awaits, watches: refunds::watches(&body), funds: funds(&body), ..Links::default() }
+        let (watches, group) = (refunds::watches(&body), under_way::group(&body));
+        Links { awaits, watches, group, funds: funds(&body), ..Links::default() }
     }
 
     fn may_sleep(&self, order: &Order) -> bool {
@@ -440,7 +441,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     if let (Kind::Payment, Some(payee)) = (kind, terms.payee) {
         present.check_sole_payment(*account, payee)?;
     }
-    let left = Cards::at(present.directory, now).order_max(false);
+    let left = Cards::at(present.directory, order.currency, now).order_max(false);
     if amount.minor() > left && *kind != Kind::Refund {
         return Err(Rejection::LimitExceeded { left, limit: Limit::Single });
     }

@@ -10,8 +10,8 @@ mod stored;
 use bincode::{Decode, Encode};
 use ledger::lists::Listing;
 use ledger::{
-    Amount, Effect, Feature, Input, Limit, Links, Order, OrderId, Present, Product, Rejection,
-    Step, Time, Trigger,
+    Amount, Currency, Effect, Feature, Input, Limit, Links, Order, OrderId, Present, Product,
+    Rejection, Step, Time, Trigger,
 };
 
 use self::day_total::DayTotal;
@@ -205,7 +205,7 @@ fn receive(
     let known = Body::read(order);
     match message {
         ToAuthorization::Grant(Grant { parties, code, request, bounds }) => {
-            let bounds = with_defaults(bounds.unwrap_or_default(), present)?;
+            let bounds = with_defaults(bounds.unwrap_or_default(), order.currency, present)?;
             if bounds.ttl_ms.is_some_and(|ms| !(1..=GRANT_MS_MAX).contains(&ms)) {
                 return Err(Rejection::InvalidCommand);
             }
@@ -248,12 +248,16 @@ fn receive(
 }
 
 /// Fills in what the customer has left out. The gateway cannot, because a retry must have the same bytes at every level.
-fn with_defaults(bounds: Bounds, present: Present<'_>) -> Result<Bounds, Rejection> {
+fn with_defaults(
+    bounds: Bounds,
+    currency: Currency,
+    present: Present<'_>,
+) -> Result<Bounds, Rejection> {
     if !present.has(Feature::BoundedGrants) {
         return Ok(bounds);
     }
     let day_max = bounds.day_max.or_else(|| {
-        let table = AuthorizationLimits::at(present.directory, present.now);
+        let table = AuthorizationLimits::at(present.directory, currency, present.now);
         Amount::from_minor(table.standing_payment_max_minor).ok()
     });
     let day_max = day_max.ok_or(Rejection::LimitExceeded { left: 0, limit: Limit::Day })?;

@@ -4,6 +4,7 @@
 use ledger::Time;
 use serde_json::{Map, Value, to_value};
 
+use super::currencies::{LIMIT_CURRENCIES, LimitCurrencies};
 use super::tariff::wechat;
 use super::{
     AUTHORIZATIONS, Authorizations, BANK_DAYS, BankDays, CARDS, CHARGES, CREDIT_PREFIX, Cards,
@@ -50,13 +51,14 @@ fn built_in(name: &str, at: Time, fee: Rate, share_cap: Rate) -> Option<Value> {
         SCORE => to_value(ScoreTable::default()),
         BANK_DAYS => to_value(BankDays::default()),
         AUTHORIZATIONS => to_value(Authorizations::default()),
+        LIMIT_CURRENCIES => to_value(LimitCurrencies::default()),
         _ => to_value(CreditProduct::defaults(name.strip_prefix(CREDIT_PREFIX)?)),
     };
     values.ok()
 }
 
 /// The built-in tariff of that day. Before the first one, repayments are free.
-fn repayment(at: Time) -> Cost {
+pub(super) fn repayment(at: Time) -> Cost {
     let tariff = wechat().on(BusinessDate::at(at)).copied();
     let (fee, quota) = tariff.map(|tariff| (tariff.fee, tariff.quota)).unwrap_or_default();
     Cost { fee_ppm: fee.rate.ppm(), fee_min_minor: fee.min, month_free_minor: quota }

@@ -1,7 +1,9 @@
 //! The table of limits that depend on how a payer was verified.
 
-use ledger::{AMOUNT_MAX, Directory, Time};
+use ledger::{AMOUNT_MAX, Currency, Directory, Time};
 use serde::{Deserialize, Serialize};
+
+use super::currencies::Scale;
 
 pub const AUTHORIZATIONS: &str = "authorizations";
 
@@ -30,8 +32,16 @@ impl Default for Authorizations {
 
 impl Authorizations {
     #[must_use]
-    pub fn at(directory: &Directory, now: Time) -> Self {
-        super::sound_or_default(directory, AUTHORIZATIONS, now, Self::is_sound)
+    pub fn at(directory: &Directory, currency: Currency, now: Time) -> Self {
+        let mut table = super::sound_or_default(directory, AUTHORIZATIONS, now, Self::is_sound);
+        if let Some(scale) = Scale::at(directory, currency, now) {
+            scale.convert([
+                &mut table.one_time_code_day_max_minor,
+                &mut table.biometric_day_max_minor,
+                &mut table.standing_payment_max_minor,
+            ]);
+        }
+        table
     }
 
     pub(super) fn is_sound(&self) -> bool {

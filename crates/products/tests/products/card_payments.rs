@@ -3,7 +3,9 @@
 #![allow(clippy::unwrap_used, reason = "a test that panics has failed")]
 
 use ledger::feature::{LEVEL_5, LEVEL_MAX};
-use ledger::{AccountKind, Authority, Command, Currency, FreezeScope, OrderId, Outcome, Rejection};
+use ledger::{
+    AccountKind, Authority, Command, Currency, FreezeScope, Leg, OrderId, Outcome, Rejection,
+};
 use products::bank::Word;
 use products::credit::order::{self as credit, Purchase};
 use products::customer::{self, CardId, Identity, Payment, Way};
@@ -139,4 +141,16 @@ fn refused_money_stays_in_a_wallet_that_was_frozen_on_its_way() {
     it.scene.submit(tenant, Command::Freeze { account, scope, authority });
     assert_eq!(it.costs(), [-PRICE, PRICE]);
     assert!(it.scene.home(account).order(&payment).unwrap().ended_at.is_some());
+}
+
+#[test]
+fn a_leg_of_a_multi_transfer_pays_no_order() {
+    for layout in LAYOUTS {
+        let (mut it, _) = Checkout::waiting(LEVEL_MAX, layout);
+        let Party { account, tenant } = it.scene.payer;
+        let legs = vec![Leg { debit: account, credit: it.charge.payee(), amount: minor(UNITS) }];
+        let command = Command::MultiTransfer { initiator: account, currency: Currency::CNY, legs };
+        assert!(it.scene.ask(tenant, command).is_err(), "{layout:?}");
+        assert_eq!(it.costs(), [0, PRICE]);
+    }
 }

@@ -8,6 +8,7 @@
 )]
 
 use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX, Name, Record};
+use ledger::feature::LEVEL_5;
 use ledger::{
     AccountId, AccountKind, Authority, Command, CredentialKind, Currency, EventPlace, FreezeScope,
     HoldId, Leg, Limit, OrderId, Rejection, TenantId,
@@ -18,11 +19,11 @@ use products::customer::wallet::{
     Verification, WalletAction, WalletEvent, record_id,
 };
 use products::customer::{
-    Action, Body, CardAction, CardId, Count, Identity, LOCKED_MS, NewPlan, Owner, Part, Payment,
-    Proof, Schedule, Wanted, Way,
+    Action, Bill, Body, CardAction, CardId, Count, Identity, LOCKED_MS, NewPlan, Owner, Part,
+    Payment, Portion, Proof, Schedule, Wanted, Way,
 };
 use products::repayment::Kind;
-use products::{BusinessDate, EventKind, merchant};
+use products::{BusinessDate, EventKind, envelope, merchant};
 
 use super::operations::{self as op, CARD, Step, UNITS};
 use super::scene::{BANK, LAYOUTS, Layout, OPENING, Party, Scene, minor};
@@ -310,7 +311,7 @@ fn the_method_is_recorded_and_has_its_own_limit() {
 
 #[test]
 fn an_earlier_wallet_has_the_methods_that_the_operator_has_kept() {
-    let mut scene = Scene::new(ledger::feature::LEVEL_5, Layout::SameShard, 1);
+    let mut scene = Scene::new(LEVEL_5, Layout::SameShard, 1);
     scene.protect();
     let (kept, payments) = (Name::KeptMethods(scene.payer.tenant), [(Payee::of(person(2)), 1)]);
     let attest = |scene: &mut Scene| {
@@ -466,7 +467,7 @@ fn scheduled_repayments_meet_every_protection() {
             scene.act(&schedule).unwrap();
             let ledger = &scene.groups[0].ledger;
             let id: AuthorizationId =
-                scene.body().scheduled(ledger.directory(), ledger.now())[0].id();
+                scene.body().scheduled(ledger.directory(), CNY, ledger.now())[0].id();
             match case {
                 "revoked" => scene.wallet(WalletAction::Revoke(id)).unwrap(),
                 "locked" => (0..5).for_each(|_| _ = scene.act(&Action::Prove(WRONG))),
@@ -570,4 +571,134 @@ fn an_authorization_from_before_the_raise_pays_one_envelope_on_its_senders_shard
     assert!(!is_moved(&scene), "gateways look for earlier envelopes for a day");
     scene.pass(2 * HOUR_MS);
     assert!(is_moved(&scene));
+}
+
+#[test]
+fn a_reset_of_the_password_ends_and_reports_the_cards_schedules() {
+    let entries = vec![(start().plus_ms(HOUR_MS), minor(UNITS))];
+    let plan = NewPlan { card: CardId(2), from: None, currency: CNY, entries };
+    for (level, old, new, ended) in [
+        (LEVEL_5, None, WRONG, 0),
+        (LEVEL_MAX, Some(RIGHT), WRONG, 0),
+        (LEVEL_MAX, None, RIGHT, 0),
+        (LEVEL_MAX, None, WRONG, 2),
+    ] {
+        let mut scene = Scene::new(level, Layout::SameShard, 1);
+        op::customer(&mut scene, scene.payer);
+        scene.act(&autopay()).unwrap();
+        scene.act(&Action::Card(CardAction::SetPlan(plan.clone()))).unwrap();
+        scene.act(&Action::Password { old: None, new: Some(RIGHT) }).unwrap();
+        scene.act(&Action::Password { old, new: Some(new) }).unwrap();
+
+        let ledger = &scene.groups[0].ledger;
+        let left = scene.body().scheduled(ledger.directory(), CNY, ledger.now()).len();
+        let events = scene.groups[0].events(scene.payer.account, EventPlace::default());
+        let kinds = events.iter().filter_map(|(_, event)| EventKind::read(&event.what));
+        let reported =
+            kinds.filter(|it| matches!(it, EventKind::Wallet(WalletEvent::Revoked(_)))).count();
+        assert_eq!((left, reported), (2 - ended, ended), "{level} {old:?}");
+    }
+}
+
+#[test]
+fn an_envelope_for_named_receivers_needs_an_authorization_of_those() {
+    let shares = |who| vec![envelope::Share { receiver: person(who), amount: minor(UNITS) }];
+    let unpaid = |level| {
+        let mut scene = Scene::new(level, Layout::SameShard, 1);
+        scene.protect();
+        let (sender, split) = (scene.payer.account, envelope::Split::Directed(shares(3)));
+        let terms = envelope::Terms { sender, total: minor(UNITS), shares: 1, split }.encode();
+        let order = OrderId::new(AccountKind::Envelope, 9 << 64, sender.slot());
+        scene.command(Command::Make { order, currency: CNY, terms, seed: [0; 32] }).unwrap();
+        scene.authorize(order.payee(), UNITS);
+        (scene, order)
+    };
+    let (mut scene, order) = unpaid(LEVEL_5);
+    assert_eq!(scene.send(order.payee(), UNITS), Ok(()));
+
+    let (mut scene, order) = unpaid(LEVEL_MAX);
+    for (who, result) in [(2, NEEDED), (3, Ok(()))] {
+        let payee = Payee::DirectedEnvelope(order, envelope::digest_of(&shares(who)));
+        scene.wallet(bound(Verification::Password(RIGHT), &[(payee, UNITS)])).unwrap();
+        scene.restart();
+        assert_eq!(scene.send(order.payee(), UNITS), result);
+    }
+}
+
+#[test]
+fn limits_in_another_currency_are_converted_or_its_first_payment_is_refused() {
+    let currency = Currency::from_code("USD").unwrap();
+    let dollars = |level| {
+        let mut scene = Scene::new(level, Layout::SameShard, 1);
+        (scene.payer.account, scene.payee.account) = (person(6), person(9));
+        for account in [person(6), person(9)] {
+            let (kind, opening) = (AccountKind::Wallet, Some(minor(OPENING)));
+            scene.command(Command::Open { account, currency, kind, opening }).unwrap();
+        }
+        let (order, terms) = (scene.record(), products::customer::Terms { account: person(6) });
+        let make = Command::Make { order, currency, terms: terms.encode(), seed: [0; 32] };
+        scene.command(make).unwrap();
+        scene
+    };
+    let pay = |scene: &mut Scene, units| {
+        let (payee, amount, way) = (scene.payee.account, minor(units), Way::Online);
+        let (is_confirmed, from, until) = (false, None, None);
+        scene.act(&Action::Pay(Payment { payee, amount, currency, way, is_confirmed, from, until }))
+    };
+    let mut scene = dollars(LEVEL_5);
+    assert_eq!(pay(&mut scene, 20_000), Ok(()));
+    scene.raise_level_to(ledger::feature::LEVEL_6);
+    assert_eq!(pay(&mut scene, 20_000), Ok(()), "a wallet that has paid goes on");
+
+    let mut scene = dollars(LEVEL_MAX);
+    assert_eq!(pay(&mut scene, 1), Err(Rejection::CurrencyWithoutLimits));
+    let (name, content) = ("limit_currencies", r#"{"scale_ppm": {"USD": 140000}}"#);
+    assert_eq!(products::tables::check(name, content), Ok(()));
+    assert!(products::tables::check(name, &content.replace("USD", "CNY")).is_err());
+    let table = Name::Table(name.to_owned(), start().plus_ms(2 * HOUR_MS));
+    scene.direct(table, Record::Table(content.to_owned())).unwrap();
+    scene.pass(2 * HOUR_MS);
+    assert_eq!(pay(&mut scene, 20_000), over(14_000, Limit::Ever));
+    assert_eq!(pay(&mut scene, 14_000), Ok(()));
+}
+
+#[test]
+fn a_bill_is_not_repaid_while_another_repayment_of_its_card_is_under_way() {
+    let repay = |card, portion| {
+        let (kind, amount) = (Kind::Repayment, minor(UNITS));
+        Action::Repay(
+            Wanted { kind, card: CardId(card), from: None, amount, currency: CNY },
+            portion,
+        )
+    };
+    for (level, second) in [(LEVEL_5, Ok(())), (LEVEL_MAX, Err(Rejection::RepaymentInProgress))] {
+        let mut scene = Scene::new(level, Layout::SameShard, 1);
+        op::customer(&mut scene, scene.payer);
+        scene.act(&repay(1, Portion::Free)).unwrap();
+        scene.restart();
+        assert_eq!(scene.act(&repay(1, Portion::Full)), second);
+        assert_eq!(scene.act(&repay(1, Portion::Minimum)), second);
+        scene.act(&repay(1, Portion::Free)).unwrap();
+        scene.act(&repay(2, Portion::Full)).unwrap();
+        scene.bank_says(Word::Paid);
+        scene.act(&repay(1, Portion::Full)).unwrap();
+    }
+}
+
+#[test]
+fn autopay_of_the_bill_waits_for_a_repayment_that_is_under_way() {
+    for (level, repaid) in [(LEVEL_5, 2 * UNITS), (LEVEL_MAX, UNITS)] {
+        let mut scene = Scene::new(level, Layout::SameShard, 1);
+        op::customer(&mut scene, scene.payer);
+        let (card, amount) = (CardId(1), minor(UNITS));
+        let schedule = Schedule { day: 1, minute: 9 * 60, part: Part::Full, or_card: None };
+        scene.act(&Action::Autopay(card, Some(schedule))).unwrap();
+        scene.pass(HOUR_MS);
+        let wanted = Wanted { kind: Kind::Repayment, card, from: None, amount, currency: CNY };
+        scene.act(&Action::Move(wanted)).unwrap();
+        let due = BusinessDate::at(start()).plus_days(10);
+        scene.act(&Action::Owes(card, Bill { full: UNITS, minimum: 1, due })).unwrap();
+        scene.pass(1);
+        assert_eq!(scene.balance(scene.payer), i128::from(OPENING - repaid), "{level}");
+    }
 }

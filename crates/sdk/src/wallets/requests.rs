@@ -8,6 +8,7 @@ use wire::convert::{CardId, account_name};
 use wire::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
 
 use crate::credit::{Instalments, LineId};
+use crate::envelopes::directed_shares;
 use crate::money::Money;
 
 /// How the payer was verified. The caller attests all but the password, which needs [`crate::Client::enable_method`].
@@ -67,7 +68,7 @@ impl AuthorizedPayment {
         Self::of(AuthorizedKind::Offer, receiver, amount).with_order_key(key)
     }
 
-    /// The envelope that will be sent with this idempotency key.
+    /// The envelope that will be sent with this idempotency key. A directed one needs [`Self::with_receivers`].
     pub fn envelope(total: Money, key: impl Into<String>) -> Self {
         Self::of(AuthorizedKind::Envelope, "", total).with_order_key(key)
     }
@@ -76,6 +77,12 @@ impl AuthorizedPayment {
     /// unbound card.
     pub fn with_order_key(mut self, key: impl Into<String>) -> Self {
         self.0.order_key = key.into();
+        self
+    }
+
+    /// Names the exact shares of a directed envelope.
+    pub fn with_receivers(mut self, shares: &[(AccountId, Amount)]) -> Self {
+        self.0.receivers = directed_shares(shares);
         self
     }
 

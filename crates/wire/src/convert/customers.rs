@@ -412,9 +412,9 @@ pub fn customer(
     (banks, directory): (&Banks, &Directory),
 ) -> v1::Customer {
     let body = Body::of(order);
-    let (_, allowed) = body.allowed(&Cards::at(directory, now).day_max_minor);
+    let (_, allowed) = body.allowed(&Cards::at(directory, order.currency, now).day_max_minor);
     let Identity { class, is_name_checked, is_face_checked } = body.identity;
-    let (pay_max, count) = payable(&Payments::at(directory, now), class);
+    let (pay_max, count) = payable(&Payments::at(directory, order.currency, now), class);
     let paid = body.counters.used(count, BusinessDate::at(now)).sum();
     let card = |card: &Card| {
         let autopay = body.autopays.iter().find(|autopay| autopay.card == card.id);

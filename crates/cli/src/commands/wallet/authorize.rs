@@ -13,6 +13,7 @@ use super::view::View;
 use crate::commands::card;
 use crate::commands::context::{CliContext, read_currency, read_money, told};
 use crate::commands::credit::flags::Terms;
+use crate::commands::envelope::named_share;
 
 /// Verify the payer and authorize payments, each once
 ///
@@ -36,6 +37,9 @@ pub(super) struct Args {
     /// The --idempotency-key that the payment will have. Required for an offer, an envelope or a printed code
     #[arg(long, value_name = "KEY")]
     order_key: Option<String>,
+    /// A share of the envelope, as in its --for, such as acc_wang=5.20; repeat for each receiver
+    #[arg(long = "receiver", value_name = "RECEIVER=AMOUNT")]
+    receivers: Vec<String>,
     /// Let the line of this product pay, such as pay-later, in exactly the instalments of --periods
     #[arg(long, value_name = "PRODUCT")]
     credit: Option<String>,
@@ -72,10 +76,15 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
     if plan.is_some() && line.is_none() {
         return Err(Failure::usage("--periods needs a line; add --credit pay-later, for example"));
     }
+    let mut shares = Vec::with_capacity(args.receivers.len());
+    for named in &args.receivers {
+        let (receiver, amount) = named_share(named, context)?;
+        shares.push((receiver, read_money(&amount, &args.currency)?.amount));
+    }
     let mut payments = Vec::with_capacity(pairs.len());
     for [payee, amount] in pairs {
         let amount = read_money(amount, &args.currency)?;
-        let payment = payment(payer, payee, amount, order_key, context)?;
+        let payment = payment(payer, payee, amount, order_key, context)?.with_receivers(&shares);
         payments.push(match &line {
             Some(line) => payment.on_credit(line, plan),
             None => payment,

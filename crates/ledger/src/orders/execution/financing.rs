@@ -78,8 +78,8 @@ impl Ledger {
         lender: TenantId,
         payee: &Account,
     ) -> Result<(), Rejection> {
-        let is_personal =
-            (payee.protected || payee.payments.is_some()) && payee.id.buckets() == Buckets::ONE;
+        let is_personal = payee.id.buckets() == Buckets::ONE
+            && (payee.protected || payee.payments.is_some() || self.has_personal_record(payee));
         if is_personal && self.directory.is_on(Setting::CreditSafeguards, lender) {
             return Err(Rejection::PayeeNotMerchant);
         }

@@ -84,7 +84,8 @@ impl Shop {
         let cards = try_join_all((0..).zip(ids()).map(|(n, id)| async move {
             let card = bind_card(lane, id, n).await?;
             let (idempotency_key, account) = ("protect".to_owned(), id.to_string());
-            let protect = v1::ProtectWalletRequest { idempotency_key, account };
+            let protect =
+                v1::ProtectWalletRequest { idempotency_key, account, keep_unverified_cards: true };
             call::<v1::Posted>(lane, "Wallets/ProtectWallet", &protect).await?;
             anyhow::Ok(card)
         }));

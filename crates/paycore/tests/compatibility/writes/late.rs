@@ -128,7 +128,7 @@ impl Trial {
             vec![format!("Transfer debit_account:'$a' credit_account:'$c' amount ¥{balance}")];
         if self.is_protected {
             steps.push(format!("SetPassword account:'$a' new_password:{PASSWORD}"));
-            steps.push("ProtectWallet account:'$a'".to_owned());
+            steps.push("ProtectWallet account:'$a' keep_unverified_cards:true".to_owned());
             steps.push(format!("SweepWallet account:'$a' password:{PASSWORD}"));
         } else {
             steps.push("CloseAccount name:'$a'".to_owned());

@@ -314,7 +314,7 @@ impl Trial<'_> {
         if self.plan.payer == Payer::Protected {
             // The row may have done both already.
             drop(self.scene.run(client, "SetPassword account:'$a' new_password:'834159'"));
-            drop(self.scene.run(client, "ProtectWallet account:'$a'"));
+            drop(self.scene.run(client, "ProtectWallet account:'$a' keep_unverified_cards:true"));
         }
         if self.row.is_open_to("merchant_key") {
             let owner = if self.scene.variables().contains_key("shop") { "$shop" } else { "$m" };

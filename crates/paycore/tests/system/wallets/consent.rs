@@ -74,7 +74,7 @@ fn try_row(script: &mut Script, row: &str) -> Result<(), String> {
     };
     script.run(row, "given")?;
     script.step(set_password)?;
-    script.step("$me:protect {}")?;
+    script.step(r#"$me:protect {"keep_unverified_cards": true}"#)?;
     enable_face(script, row)?;
 
     if consent.as_deref() != Some(check_password) {
@@ -107,7 +107,7 @@ fn try_signed(script: &mut Script, row: &str) -> Result<(), String> {
     let mut phone = Phone::new();
     script.run(row, "given")?;
     script.step(r#"$me/password:set {"new_password": "$password"}"#)?;
-    script.step("$me:protect {}")?;
+    script.step(r#"$me:protect {"keep_unverified_cards": true}"#)?;
     enable_face(script, row)?;
     let key = phone.public_key();
     script.step(&format!(

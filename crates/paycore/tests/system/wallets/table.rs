@@ -148,7 +148,7 @@ async fn run(client: &Client, case: Case) {
 /// Returns the client that signs.
 async fn protect(scene: Scene<'_>, mut payments: Vec<AuthorizedPayment>, case: Case) -> Client {
     let Scene { client, wallet, payee, .. } = scene;
-    client.protect_wallet(wallet, "protect").await.unwrap();
+    client.protect_wallet_keeping_cards(wallet, "protect").await.unwrap();
     if case == Case::ClassLimit {
         payments.push(AuthorizedPayment::to(payee, fen(CLASS_1_MAX)));
     }

@@ -118,7 +118,7 @@ impl Body {
         if entries.iter().any(|(at, _)| !(earliest..=latest).contains(at)) {
             return Err(Rejection::PlanTimeOutOfRange { earliest, latest });
         }
-        let most = Cards::at(present.directory, present.now).order_max(is_others);
+        let most = Cards::at(present.directory, currency, present.now).order_max(is_others);
         if entries.iter().any(|(_, amount)| amount.minor() > most) {
             return Err(Rejection::LimitExceeded { left: most, limit: Limit::Single });
         }
@@ -184,7 +184,7 @@ impl Body {
         Some(amount.saturating_sub(planned))
     }
 
-    /// What becomes of a due autopay that must wait for the plan.
+    /// What becomes of a due autopay that must wait for the plan, or for another repayment of its bill.
     pub(in crate::customer) fn wait_for_plan(
         &self,
         autopay: Autopay,
@@ -200,7 +200,10 @@ impl Body {
         if let Some(last) = last {
             return Some(autopay.postponed(last.max(now).plus_ms(TRY_AGAIN_MS)));
         }
-        entries.iter().any(|entry| entry.state == EntryState::UnderWay).then(|| autopay.tried(now))
+        let pays_bill = matches!(autopay.schedule.part, Part::Full | Part::Minimum);
+        let must_wait = entries.iter().any(|entry| entry.state == EntryState::UnderWay)
+            || (pays_bill && self.is_bill_in_doubt(autopay.card, present));
+        must_wait.then(|| autopay.tried(now))
     }
 
     /// What the plan has yet to pay of an autopay's bill, in minor units.

@@ -148,7 +148,7 @@ impl WalletAction {
             Self::AuthorizeStanding { nonce, proof: _, terms, currency, ttl_ms } => {
                 let expires = expiry(record, currency, now, ttl_ms, STANDING_MS_MAX)?;
                 let id = AuthorizationId::new(nonce, now);
-                add_standing(&mut body, Standing { id, terms, expires }, present)?;
+                add_standing(&mut body, Standing { id, terms, expires }, currency, present)?;
                 body.ended_mandates.retain(|link| terms.scope != Scope::Bills(*link));
                 let step =
                     body.step().report(WalletEvent::Created(id, Method::Password).to(body.account));
@@ -249,8 +249,14 @@ fn add_bound(body: &mut Body, payments: Vec<Authorized>) -> Result<(), Rejection
     if authorized.len() > AUTHORIZED_MAX { Err(Rejection::TooManyAuthorizations) } else { Ok(()) }
 }
 
-fn add_standing(body: &mut Body, new: Standing, present: Present<'_>) -> Result<(), Rejection> {
-    let left = Authorizations::at(present.directory, present.now).standing_payment_max_minor;
+fn add_standing(
+    body: &mut Body,
+    new: Standing,
+    currency: Currency,
+    present: Present<'_>,
+) -> Result<(), Rejection> {
+    let left =
+        Authorizations::at(present.directory, currency, present.now).standing_payment_max_minor;
     if new.terms.payment_max.minor() > left {
         return Err(Rejection::LimitExceeded { left, limit: Limit::Single });
     }

@@ -36,14 +36,16 @@ pub(crate) fn approve(
     let Present { now, directory, .. } = present;
     let mut body = Body::of(record);
     let amount = requested(&body, debit, now);
-    let consent = body.authorize(Payee::of(debit.payee), amount, Way::Online, present)?;
+    body.check_currency(record, present)?;
+    let consent =
+        body.authorize(Payee::of(debit.payee), amount, Way::Online, record.currency, present)?;
     // Room for the limits of the authorization and of cards too.
     let mut limits = Vec::with_capacity(5);
     limits.push(body.own_limit());
-    limits.extend(body.class_limits(&Payments::at(directory, now)));
+    limits.extend(body.class_limits(&Payments::at(directory, record.currency, now)));
     limits.extend(consent.limit);
     if OrderId::of_payee(debit.payee).and_then(OrderId::kind) == Some(AccountKind::Repayment) {
-        limits.push(body.card_limit(directory, now));
+        limits.push(body.card_limit(directory, record.currency, now));
     }
     let others = Others::of(body.owner, record, present);
     let counted = body.count(BusinessDate::at(now), debit.amount.minor(), &limits, &others)?;

@@ -1,14 +1,14 @@
 //! The limits of a wallet, and what is left of them.
 
-use ledger::{Directory, Limit, Order, Present, Time};
+use ledger::{Currency, Directory, Limit, Order, Present, Rejection, Time};
 
-use crate::customer::Count;
 use crate::customer::body::Body;
 use crate::customer::counters::{Cap, Counted};
 use crate::customer::owner::Others;
+use crate::customer::{Count, Counters};
 use crate::message::consent::Method;
 use crate::model::calendar::BusinessDate;
-use crate::tables::{Authorizations, Cards, Payments};
+use crate::tables::{Authorizations, Cards, Payments, has_limits};
 
 /// One limit in its current period, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,8 +20,13 @@ pub struct Allowance {
 }
 
 /// The daily limit of a method that the tenant attests.
-pub(super) fn attested_limit(method: Method, directory: &Directory, now: Time) -> Option<Cap> {
-    let table = || Authorizations::at(directory, now);
+pub(super) fn attested_limit(
+    method: Method,
+    directory: &Directory,
+    currency: Currency,
+    now: Time,
+) -> Option<Cap> {
+    let table = || Authorizations::at(directory, currency, now);
     let (count, max) = match method {
         Method::Password | Method::DeviceKey => return None,
         Method::OneTimeCode => (Count::OneTimeCode, table().one_time_code_day_max_minor),
@@ -31,6 +36,18 @@ pub(super) fn attested_limit(method: Method, directory: &Directory, now: Time) -
 }
 
 impl Body {
+    /// Refuses a first payment in a currency without limits. A wallet that has paid before keeps the tables' own numbers, so that
+    /// neither a raise nor a new table locks its money in.
+    pub(in crate::customer) fn check_currency(
+        &self,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let has_limits = has_limits(present.directory, record.currency, present.now)
+            || self.counters != Counters::default();
+        if has_limits { Ok(()) } else { Err(Rejection::CurrencyWithoutLimits) }
+    }
+
     /// The owner's daily limit.
     pub(in crate::customer) fn own_limit(&self) -> Cap {
         (Count::Out, (Limit::User, self.day_max.unwrap_or(u64::MAX)))
@@ -59,7 +76,8 @@ impl Body {
         present: Present<'_>,
     ) -> Option<Vec<u8>> {
         let mut payment = Counted::read(note).filter(|_| present.is_protected(self.account))?;
-        let limits = self.top_up_limits(&Payments::at(present.directory, present.now));
+        let limits =
+            self.top_up_limits(&Payments::at(present.directory, record.currency, present.now));
         let others = Others::of(self.owner, record, present);
         let top_up = self.count(BusinessDate::at(present.now), payment.minor, &limits, &others);
         if let Ok(top_up) = &top_up {
@@ -70,8 +88,13 @@ impl Body {
     }
 
     /// The level's daily limit for money to cards.
-    pub(in crate::customer) fn card_limit(&self, directory: &Directory, now: Time) -> Cap {
-        let by_level = Cards::at(directory, now).day_max_minor;
+    pub(in crate::customer) fn card_limit(
+        &self,
+        directory: &Directory,
+        currency: Currency,
+        now: Time,
+    ) -> Cap {
+        let by_level = Cards::at(directory, currency, now).day_max_minor;
         let max = by_level.get(usize::from(self.level).saturating_sub(1)).copied().unwrap_or(0);
         (Count::Moved, (Limit::Day, max))
     }
@@ -81,22 +104,26 @@ impl Body {
         &self,
         is_protected: bool,
         directory: &Directory,
+        currency: Currency,
         now: Time,
     ) -> Vec<Allowance> {
-        let table = Payments::at(directory, now);
+        let table = Payments::at(directory, currency, now);
         let mut limits = vec![self.own_limit()];
         limits.extend(self.class_limits(&table));
         if is_protected {
             limits.extend(self.top_up_limits(&table));
         }
         limits.extend([
-            self.card_limit(directory, now),
-            (Count::Others, (Limit::Month, Cards::at(directory, now).others_month_max_minor)),
+            self.card_limit(directory, currency, now),
+            (
+                Count::Others,
+                (Limit::Month, Cards::at(directory, currency, now).others_month_max_minor),
+            ),
             (Count::StaticCodes, (Limit::StaticQr, table.static_code_day_max_minor)),
             (Count::Codes, (Limit::Code, table.code_day_max(self.password.is_some()))),
         ]);
-        limits.extend(attested_limit(Method::OneTimeCode, directory, now));
-        limits.extend(attested_limit(Method::Face, directory, now));
+        limits.extend(attested_limit(Method::OneTimeCode, directory, currency, now));
+        limits.extend(attested_limit(Method::Face, directory, currency, now));
         let used = |count| self.counters.used(count, BusinessDate::at(now)).sum();
         let finite = limits.into_iter().filter(|(_, (_, max))| *max < u64::MAX);
         finite.map(|(count, (_, max))| Allowance { count, max, used: used(count) }).collect()

@@ -1,10 +1,11 @@
 //! Scheduled repayments as standing authorizations. The schedule itself is the authorization: it was
 //! set with the password, and fixes the card, the dates and the amounts.
 
-use ledger::{Directory, Time};
+use ledger::{Currency, Directory, Effect, Time};
 
 use crate::customer::body::Body;
 use crate::customer::{Autopay, Part};
+use crate::event::wallet::WalletEvent;
 use crate::message::consent::AuthorizationId;
 use crate::model::card::CardId;
 use crate::tables::Cards;
@@ -30,8 +31,13 @@ impl Scheduled {
 impl Body {
     /// The schedules that will move money.
     #[must_use]
-    pub fn scheduled(&self, directory: &Directory, now: Time) -> Vec<Scheduled> {
-        let table = Cards::at(directory, now);
+    pub fn scheduled(
+        &self,
+        directory: &Directory,
+        currency: Currency,
+        now: Time,
+    ) -> Vec<Scheduled> {
+        let table = Cards::at(directory, currency, now);
         let autopay = |&Autopay { card, schedule, .. }: &Autopay| {
             let payment_max = match schedule.part {
                 Part::Fixed(amount) => amount.minor(),
@@ -46,6 +52,21 @@ impl Body {
             Some(Scheduled { card: plan.card, is_plan: true, payment_max })
         });
         self.autopays.iter().filter_map(autopay).chain(plans).collect()
+    }
+
+    /// Stops and reports every schedule. A reset does so, because a thief may have set them to pay the thief's own card.
+    pub(in crate::customer) fn end_schedules(&mut self) -> Vec<Effect> {
+        let autopays = self.autopays.iter().filter(|it| it.schedule.part != Part::Nothing);
+        let plans = self.plans().iter().filter(|it| self.has_scheduled_entries(it.card));
+        let ended: Vec<_> = autopays
+            .map(|it| AuthorizationId(it.card.0))
+            .chain(plans.map(|it| AuthorizationId(!it.card.0)))
+            .collect();
+        for id in &ended {
+            self.unschedule(*id);
+        }
+        let reports = ended.into_iter().filter_map(|id| WalletEvent::Revoked(id).to(self.account));
+        reports.map(Effect::Report).collect()
     }
 
     /// Stops the schedule with this id, if there is one.

@@ -1,7 +1,7 @@
 //! A wallet's authorizations, and how a payment or a change of settings uses one.
 
 use bincode::{Decode, Encode};
-use ledger::{Amount, Effect, Feature, Limit, Present, Rejection, Report, Time};
+use ledger::{Amount, Currency, Effect, Feature, Limit, Present, Rejection, Report, Time};
 
 use super::guard::Revocable;
 use super::limits::attested_limit;
@@ -9,6 +9,7 @@ use super::{Authorized, Scope, Standing};
 use crate::customer::body::Body;
 use crate::customer::counters::Cap;
 use crate::customer::{Count, Way};
+use crate::envelope::{self, Division};
 use crate::event::wallet::WalletEvent;
 use crate::message::consent::{CreditTerms, Payee};
 use crate::message::household::LinkId;
@@ -33,6 +34,14 @@ pub(in crate::customer) struct Consent {
     pub(in crate::customer) event: Option<Report>,
 }
 
+/// The digest that an authorization must have, if the payee is an envelope for named receivers.
+fn named_receivers(payee: Payee, present: Present<'_>) -> Option<u128> {
+    let id = payee.envelope().filter(|_| present.has(Feature::AuthorizedReceivers))?;
+    let body = envelope::Body::of(present.open_order(id)?);
+    let Division::Directed(named) = body.envelope.division() else { return None };
+    Some(envelope::digest_of(named))
+}
+
 impl Body {
     /// The payments that are authorized and not yet made, the oldest first.
     pub fn authorized(&self, now: Time) -> impl Iterator<Item = &Authorized> {
@@ -55,6 +64,7 @@ impl Body {
         payee: Payee,
         amount: Amount,
         way: Way,
+        currency: Currency,
         present: Present<'_>,
     ) -> Result<Consent, Rejection> {
         let (now, account) = (present.now, self.account);
@@ -65,18 +75,21 @@ impl Body {
             return Ok(Consent { is_verified: true, limit: None, event });
         }
         let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
+        let receivers = named_receivers(payee, present);
         // Newest first, because a payer who hits one method's limit verifies again with another.
         let find = |payee| {
             self.wallet.authorized.iter().rposition(|one| {
                 one.amount == amount
-                    && self.placed(one.payee, present) == self.placed(payee, present)
+                    && one.payee.receivers() == receivers
+                    && self.placed(one.payee.without_receivers(), present)
+                        == self.placed(payee, present)
             })
         };
         let place = find(payee)
             .or_else(|| find(payee.spare().filter(|_| present.has(Feature::MarkedPayments))?));
         let authorized = &mut self.wallet.authorized;
         if let Some(Authorized { id, method, .. }) = place.map(|place| authorized.remove(place)) {
-            let limit = attested_limit(method, present.directory, now);
+            let limit = attested_limit(method, present.directory, currency, now);
             return Ok(Consent { is_verified: true, limit, event: used(id, Some(method)) });
         }
         if !present.is_protected(account) {

@@ -237,7 +237,7 @@ fn a_plan_is_a_standing_authorization_that_can_be_revoked() {
     let mut run = Run::upgraded();
     run.plan(None, &[(MINUTE_MS, 600), (DAY_MS, 400)]).unwrap();
     run.pass(MINUTE_MS);
-    let listed = run.body().scheduled(run.world.ledger.directory(), run.world.at)[0];
+    let listed = run.body().scheduled(run.world.ledger.directory(), Currency::CNY, run.world.at)[0];
     assert_eq!((listed.is_plan, listed.payment_max), (true, 400));
     run.act(&Action::Wallet(WalletAction::Revoke(listed.id()))).unwrap();
     run.pass(DAY_MS);

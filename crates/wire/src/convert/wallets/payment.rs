@@ -5,8 +5,10 @@
 
 use ledger::{AccountId, Amount, Currency, OrderId};
 use products::customer::wallet::{CreditTerms, Payee};
+use products::envelope::digest_of;
 
 use crate::convert::credit::{LineId, optional_instalments};
+use crate::convert::envelopes::read_receivers;
 use crate::convert::fields::Fields;
 use crate::convert::{
     Banks, CODE, ChargeTariff, Intent, NewOrder, Refusal, TenantContext, account_name, clearing_id,
@@ -28,7 +30,16 @@ pub(super) fn read(
     (context, payer): (TenantContext<'_>, AccountId),
     banks: &Banks,
 ) -> Result<Payment, Refusal> {
-    let payment = without_credit(asked, context, payer, banks)?;
+    let mut payment = without_credit(asked, context, payer, banks)?;
+    if !asked.receivers.is_empty() {
+        let mut fields = Fields::of(context);
+        let shares = read_receivers(&mut fields, &asked.receivers);
+        let envelope = payment.payee.envelope();
+        if envelope.is_none() {
+            fields.wrong("receivers", "is only for an envelope; omit it");
+        }
+        payment.payee = Payee::DirectedEnvelope(fields.done(envelope)?, digest_of(&shares));
+    }
     if asked.credit_line.is_empty() && asked.instalments.is_none() {
         return Ok(payment);
     }

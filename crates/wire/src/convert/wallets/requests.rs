@@ -74,6 +74,18 @@ impl NewAuthorization {
         orders.any(|order| order.kind() == Some(AccountKind::Repayment))
     }
 
+    #[must_use]
+    pub fn names_receivers(&self) -> bool {
+        self.payments.iter().any(|(payee, _)| payee.receivers().is_some())
+    }
+
+    /// Gives its envelopes the form that they have below [`ledger::Feature::AuthorizedReceivers`].
+    pub fn drop_receivers(&mut self) {
+        for (payee, _) in &mut self.payments {
+            *payee = payee.without_receivers();
+        }
+    }
+
     /// Names its envelopes as the ledger does: on the shard of their sender.
     pub fn move_envelopes(&mut self) {
         for (payee, _) in &mut self.payments {

@@ -30,8 +30,11 @@ pub fn protection(
     let bound = bound.chunk_by(|one, next| one.id == next.id);
     let used = |id| body.counters.used(Count::Standing(id), BusinessDate::at(now)).sum();
     let explicit = body.standing(now).map(|one| standing(one, used(one.id), wallet));
-    let repayments = body.scheduled(directory, now).into_iter().map(|one| scheduled(one, wallet));
-    let limits = body.allowances(account.protected, directory, now);
+    let repayments = body
+        .scheduled(directory, account.currency, now)
+        .into_iter()
+        .map(|one| scheduled(one, wallet));
+    let limits = body.allowances(account.protected, directory, account.currency, now);
     v1::Protection {
         is_protected: account.protected,
         enabled_methods: body
@@ -62,6 +65,7 @@ pub(super) fn authorization(
             amount: Some(money(currency, one.amount.minor())),
             kind: if is_top_up { AuthorizedKind::TopUp } else { AuthorizedKind::Payment }.into(),
             order_key: String::new(),
+            receivers: Vec::new(),
             credit_line: credit.map(|it| counter_name(it.line.payee())).unwrap_or_default(),
             instalments: credit.and_then(|it| it.plan).map(shown_instalments),
         }
@@ -184,6 +188,7 @@ fn name(account: AccountId, id: AuthorizationId) -> String {
 fn payee_name(account: AccountId, payee: Payee) -> String {
     match payee {
         Payee::Account(id) | Payee::AccountOnCredit(id, _) => counter_name(id),
+        Payee::DirectedEnvelope(id, _) => counter_name(id.payee()),
         Payee::Card(card) | Payee::TopUp(card) | Payee::CardOnCredit(card, _) => {
             card_name(account, card)
         }

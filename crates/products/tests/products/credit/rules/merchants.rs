@@ -4,8 +4,10 @@ use ledger::directory::{Name, Record};
 use ledger::feature::{LEVEL_5, LEVEL_6};
 use ledger::{Buckets, Setting};
 use products::credit::order::Action;
+use products::customer::access::AccessAction;
 use products::customer::wallet::WalletAction;
-use products::customer::{self, Identity, ServiceAction};
+use products::customer::{self, Identity, Proof, ServiceAction};
+use products::handle::Handle;
 use products::service_order::{PaidBy, Source};
 
 use super::super::purchase;
@@ -79,4 +81,26 @@ fn a_tenant_without_safeguards_gets_them_once_rules_are_uniform() {
     me.on(me.it.line, &pay).unwrap();
     me.it.scene.raise_level_to(LEVEL_6);
     assert_eq!(me.on(me.it.line, &pay).unwrap_err().code(), "PAYEE_NOT_MERCHANT");
+}
+
+#[test]
+fn an_ordinary_account_with_the_signs_of_a_person_is_no_shop() {
+    let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
+    let signs = [
+        customer::Action::Password { old: None, new: Some(Proof([1; 32])) },
+        customer::Action::Access(AccessAction::SetHandle(Handle::parse("@friend"))),
+        customer::Action::Identify(identity),
+    ];
+    for (level, code) in [(LEVEL_5, None), (LEVEL_6, Some("PAYEE_NOT_MERCHANT"))] {
+        for sign in &signs {
+            let mut me = Case { level, dice: Dice(1) }.person();
+            let friend = Party { account: person(6), ..me.shop };
+            me.it.scene.open(friend, 0);
+            op::customer(&mut me.it.scene, friend);
+            let pay = Action::Pay(purchase(friend.account, 500));
+            me.on(me.it.line, &pay).expect("a shop has cards too");
+            me.tell(friend, sign);
+            assert_eq!(me.on(me.it.line, &pay).err().map(|why| why.code()), code, "{sign:?}");
+        }
+    }
 }
