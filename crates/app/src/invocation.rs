@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::config::{Flag, Layers, Problem, Settings};
 use crate::context::{self, Aliases, Contexts};
 use crate::exit::Failure;
-use crate::options::{Connection, Global};
+use crate::options::{Connection, Global, check_secret_argument, urls_of};
 use crate::output::{Color, Format, Screen, Streams};
 use crate::unanswered::Unanswered;
 
@@ -48,8 +48,14 @@ impl Invocation {
             Some(_) => named_context(global.context.as_deref())?.or_else(|| context::path().ok()),
             None => None,
         };
+        let has_flag = |key: &str| flags.iter().flatten().any(|flag| flag.key == key);
+        let has_key_flag = has_flag("client.api_key");
         let layers = layers(global, file.clone(), flags)?;
         let settings = layers.settings().map_err(|wrong| Failure::of_problems(&wrong))?;
+        if has_key_flag {
+            let instead = "set PAYCORE_API_KEY, or use a context";
+            check_secret_argument("--api-key", urls_of(&settings.client.endpoint), instead)?;
+        }
         let screen = Screen::new(
             settings.output.format,
             settings.output.color,

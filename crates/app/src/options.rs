@@ -7,6 +7,8 @@ use clap::Args;
 
 use crate::config::Flag;
 use crate::config::settings::Secret;
+use crate::exit::Failure;
+use crate::outbound::is_loopback;
 use crate::output::{Format, duration};
 
 /// Output and settings flags, accepted anywhere on any command line.
@@ -52,7 +54,7 @@ pub struct Credentials {
     /// PEM file of the CA to trust for an https:// endpoint [default: the client.ca setting]
     #[arg(long, value_name = "FILE")]
     pub ca: Option<String>,
-    /// API key. Prefer PAYCORE_API_KEY, which stays out of process listings [default: the client.api_key setting]
+    /// API key for a gateway on loopback; for any other, set PAYCORE_API_KEY [default: the client.api_key setting]
     #[arg(long, value_name = "KEY")]
     pub api_key: Option<Secret>,
     /// Act for this tenant (operators only) [default: the client.tenant setting]
@@ -120,6 +122,24 @@ impl Credentials {
 /// A flag that names gateways, as a setting.
 pub fn reach(flag: &'static str, endpoint: &str) -> Flag {
     Flag::new(flag, "client.endpoint", with_scheme(endpoint))
+}
+
+/// Refuses a secret in the argument `flag`, which every user of the machine can read, unless it is for a server on loopback.
+///
+/// # Errors
+/// When one of `urls` names another host. `instead` is the advice.
+pub fn check_secret_argument<'a>(
+    flag: &str,
+    urls: impl IntoIterator<Item = &'a str>,
+    instead: &str,
+) -> Result<(), Failure> {
+    if urls.into_iter().all(is_loopback) {
+        return Ok(());
+    }
+    let what = format!(
+        "{flag} shows a secret in the process list, so it works only for a server on loopback"
+    );
+    Err(Failure::usage(what).with_hint(instead))
 }
 
 /// The URLs in an endpoint setting, which separates them by commas.

@@ -131,10 +131,14 @@ pub fn is_origin(text: &str) -> bool {
 
 /// Whether what is sent to a URL leaves this machine without TLS.
 pub(crate) fn is_exposed(url: &str) -> bool {
-    let is_local = |url: Url| {
+    url.starts_with("http://") && !is_loopback(url)
+}
+
+/// Whether a URL names this machine.
+pub fn is_loopback(url: &str) -> bool {
+    Url::parse(url).is_ok_and(|url| {
         let host = url.host_str().unwrap_or_default();
         let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
         ip.map_or(host == "localhost", |ip| ip.is_loopback())
-    };
-    url.starts_with("http://") && !Url::parse(url).is_ok_and(is_local)
+    })
 }

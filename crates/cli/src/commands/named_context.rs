@@ -9,7 +9,7 @@ use app::Invocation;
 use app::config::settings::{Secret, check_endpoint};
 use app::context::{Aliases, Contexts, DEFAULT, Target};
 use app::exit::Failure;
-use app::options::{urls_of, with_scheme};
+use app::options::{check_secret_argument, urls_of, with_scheme};
 use app::output::{Paint, Show};
 
 /// Name several clusters, and switch between them
@@ -61,7 +61,7 @@ struct Add {
     /// PEM file of the gateway's CA [default: the system's CAs]
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
-    /// API key to store. Prefer PAYCORE_API_KEY, which stays out of process listings
+    /// API key to store, for a gateway on loopback; for any other, set PAYCORE_API_KEY
     #[arg(long, value_name = "KEY", env = "PAYCORE_API_KEY", hide_env = true)]
     api_key: Option<Secret>,
     /// Topology file, for `paycore cluster`
@@ -96,6 +96,10 @@ impl Add {
         if !urls_of(&endpoint).all(is_usable) || check_endpoint(&endpoint).is_err() {
             return Err(Failure::usage(format!("--endpoint: `{}` cannot be used", self.endpoint))
                 .with_hint("write https://HOST:PORT, or http://HOST:PORT without --ca; a list has one scheme"));
+        }
+        let in_variable = std::env::var("PAYCORE_API_KEY").ok();
+        if self.api_key.as_ref().map(Secret::reveal) != in_variable.as_deref() {
+            check_secret_argument("--api-key", urls_of(&endpoint), "set PAYCORE_API_KEY")?;
         }
         Ok(Target {
             endpoint,

@@ -72,10 +72,10 @@ pub(super) struct Set {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct HeaderFlags {
-    /// Header for every delivery, as 'NAME: VALUE'. It is stored encrypted
+    /// Header for every delivery, as 'NAME: VALUE', for a receiver on loopback
     #[arg(long, value_name = "HEADER")]
     header: Option<String>,
-    /// Read the header from a file, to keep it out of the shell history
+    /// Read the header from a file. It is stored encrypted
     #[arg(long, value_name = "FILE", conflicts_with = "header")]
     header_file: Option<PathBuf>,
     /// Remove the header
@@ -84,7 +84,10 @@ pub(super) struct HeaderFlags {
 }
 
 impl HeaderFlags {
-    pub(super) fn read(&self) -> Result<Option<(String, String)>, Failure> {
+    pub(super) fn read(&self, url: &str) -> Result<Option<(String, String)>, Failure> {
+        if self.header.is_some() {
+            app::options::check_secret_argument("--header", [url], "pass --header-file")?;
+        }
         let from_file = self.header_file.as_deref().map(read_header).transpose()?;
         let Some(header) = from_file.as_ref().or(self.header.as_ref()) else { return Ok(None) };
         // The message does not repeat the header, which is probably a credential.
@@ -152,7 +155,7 @@ pub(super) fn set(args: &Set, context: &CliContext<'_>) -> Result<(), Failure> {
     } else {
         EndpointRequest::set(account, &args.url)
     };
-    let request = match args.header.read()? {
+    let request = match args.header.read(&args.url)? {
         Some((name, value)) => request.with_header(Some((&name, &value))),
         None if args.header.clear_header => request.with_header(None),
         None => request,

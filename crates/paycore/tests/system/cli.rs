@@ -297,6 +297,23 @@ fn a_cluster_that_is_not_there_is_75() {
     assert_eq!(shell.run(&format!("balance {account} -e 127.0.0.1:{port} --timeout 2s")).0, 75);
 }
 
+/// Each is refused before it connects, so the host is never looked up.
+#[test]
+fn a_secret_in_an_argument_is_refused_for_another_host() {
+    let shell = Shell::new();
+    let (far, account) = ("pay.invalid:7100", "acc_019200000000700080000000deadb123");
+    for (words, instead) in [
+        (format!("balance {account} -e https://{far} --api-key pk_hunter"), "PAYCORE_API_KEY"),
+        (format!("context add far -e https://{far} --api-key pk_hunter"), "PAYCORE_API_KEY"),
+        (format!("webhook set {account} https://{far} --header X-Token:hunter"), "--header-file"),
+    ] {
+        let (code, _, err) = shell.run(&words);
+        assert!(code == 64 && err.contains(instead) && !err.contains("hunter"), "{words}: {err}");
+    }
+    let mut add = shell.paycore(&format!("context add far -e https://{far}"));
+    assert_eq!(ran(add.env("PAYCORE_API_KEY", "pk_hunter")).0, 0);
+}
+
 #[test]
 fn invalid_input_is_refused_before_anything_is_sent() {
     let shell = Shell::new();

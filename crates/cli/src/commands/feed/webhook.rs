@@ -95,7 +95,7 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
     let result = match &args.command {
         Command::Set(Set { url, types, clear_filter, header, change }) => {
             let (clear_header, clear_filter) = (header.clear_header, *clear_filter);
-            let header = header.read()?.map(|(name, value)| EndpointHeader { name, value });
+            let header = header.read(url)?.map(|(name, value)| EndpointHeader { name, value });
             let (url, types) = (url.clone(), types.clone());
             context.change(&change.key, |client, idempotency_key| async move {
                 let request = SetTenantEndpointRequest {

@@ -12,7 +12,7 @@ use super::interruption::Interruption;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Servers {
-    /// The NATS server, as nats://HOST:PORT or tls://HOST:PORT, with USER:PASSWORD@ or TOKEN@ if it needs them; separate the servers of a cluster with commas
+    /// The NATS server, as nats://HOST:PORT or tls://HOST:PORT; separate the servers of a cluster with commas. Off loopback, only NATS_URL can add USER:PASSWORD@ or TOKEN@
     #[arg(long, value_name = "URL", env = "NATS_URL", hide_env_values = true)]
     nats_url: String,
     /// CA certificate of the NATS server [default: the system's]
@@ -75,6 +75,11 @@ impl Connection {
 
 impl Servers {
     fn options(&self, urls: &[Url]) -> Result<ConnectOptions, Failure> {
+        let is_argument = std::env::var("NATS_URL").ok().as_ref() != Some(&self.nats_url);
+        if is_argument && urls.iter().any(|url| !url.username().is_empty()) {
+            let urls = urls.iter().map(Url::as_str);
+            app::options::check_secret_argument("--nats-url", urls, "set NATS_URL")?;
+        }
         let mut options = login(urls)?.name("paycore feed");
         if let Some(path) = &self.nats_creds {
             options = options.credentials(&read("--nats-creds", path)?).map_err(|why| {
