@@ -50,8 +50,12 @@ impl Invocation {
         };
         let has_flag = |key: &str| flags.iter().flatten().any(|flag| flag.key == key);
         let has_key_flag = has_flag("client.api_key");
+        let may_follow_context = flags.is_some() && !has_flag("client.endpoint");
         let layers = layers(global, file.clone(), flags)?;
         let settings = layers.settings().map_err(|wrong| Failure::of_problems(&wrong))?;
+        if may_follow_context && !layers.is_from_variable("client.endpoint") {
+            Contexts::check_chosen_here(global.context.as_deref())?;
+        }
         if has_key_flag {
             let instead = "set PAYCORE_API_KEY, or use a context";
             check_secret_argument("--api-key", urls_of(&settings.client.endpoint), instead)?;
@@ -89,6 +93,7 @@ impl Invocation {
         if self.layers.is_from_variable("cluster.topology") {
             return Ok(setting);
         }
+        Contexts::check_chosen_here(self.context.as_deref())?;
         match Contexts::selected(self.context.as_deref())?.filter(|name| name != context::DEFAULT) {
             Some(name) => self.aliases()?.topology().ok_or_else(|| {
                 Failure::config(format!("the context `{name}` has no topology"))

@@ -4,7 +4,7 @@
 //! `default` is `context.toml`. A context may be a symbolic link, as those of `paycore init` are, so its key stays in one place.
 
 use std::fs;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind, IsTerminal as _};
 use std::os::unix::fs::{DirBuilderExt as _, symlink};
 use std::path::{Path, PathBuf};
 
@@ -49,6 +49,33 @@ impl Contexts {
         let text =
             crate::input::read_text(&file).map_err(|why| Failure::io(file.display(), &why))?;
         Ok(Some(text.trim().to_owned()).filter(|name| !name.is_empty() && name != DEFAULT))
+    }
+
+    /// Switches as the user's explicit choice, which scripts in other sessions must not follow.
+    pub fn choose(&self, name: &str) -> Result<(), Failure> {
+        self.find(name)?;
+        self.create_directory()?;
+        replace_file::write(&self.chooser_file(), &session().unwrap_or_default())?;
+        self.switch_to(name)
+    }
+
+    /// Refuses a command that has no terminal and names no context, if another session has chosen the current one. Otherwise a
+    /// switch by hand would send a scheduled job to another cluster.
+    pub(crate) fn check_chosen_here(flag: Option<&str>) -> Result<(), Failure> {
+        let is_named = flag.is_some() || super::path_in_environment().is_some();
+        if is_named || io::stdin().is_terminal() || io::stderr().is_terminal() {
+            return Ok(());
+        }
+        let Ok(contexts) = Self::of_user() else { return Ok(()) };
+        let Ok(chooser) = crate::input::read_text(&contexts.chooser_file()) else { return Ok(()) };
+        if session() == Some(chooser) || contexts.names()?.len() == 1 {
+            return Ok(());
+        }
+        let name = contexts.current()?.unwrap_or_else(|| DEFAULT.to_owned());
+        Err(Failure::usage(format!(
+            "this command has no terminal and names no context, and another session has switched to `{name}`"
+        ))
+        .with_hint("pass --context NAME, or set PAYCORE_CONTEXT"))
     }
 
     /// All names: the default first, then the others in order.
@@ -131,7 +158,7 @@ impl Contexts {
         })?;
         drop(fs::remove_file(super::labels::path(&file)));
         if self.current()?.as_deref() == Some(name) {
-            self.switch_to(DEFAULT)?;
+            self.choose(DEFAULT)?;
         }
         Ok(())
     }
@@ -156,11 +183,23 @@ impl Contexts {
         self.home.join("current-context")
     }
 
+    /// Holds the session that last ran `context use`. Released CLIs take all of `current-context` for the name.
+    fn chooser_file(&self) -> PathBuf {
+        self.home.join("current-context.session")
+    }
+
     fn create_directory(&self) -> Result<(), Failure> {
         let directory = self.directory();
         let created = fs::DirBuilder::new().recursive(true).mode(0o700).create(&directory);
         created.map_err(|why| Failure::io(directory.display(), &why))
     }
+}
+
+/// The id of this process's session. `getsid` is no use in a container, where the id can be 0.
+fn session() -> Option<String> {
+    let stat = crate::input::read_text(Path::new("/proc/self/stat")).ok()?;
+    // After the program's name come the state, the parent, the group and the session.
+    stat.rsplit_once(") ")?.1.split(' ').nth(3).map(str::to_owned)
 }
 
 fn unknown(name: &str) -> Failure {

@@ -27,7 +27,7 @@ enum Command {
     /// List the contexts, and mark the current one
     #[command(after_help = "Example:\n  paycore context list")]
     List,
-    /// Make a context the current one
+    /// Make a context the current one, for terminals and for this session
     #[command(after_help = "Example:\n  paycore context use staging")]
     Use {
         /// Name of the context; `default` is ~/.config/paycore/context.toml
@@ -73,7 +73,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let contexts = Contexts::of_user()?;
     match &args.command {
         Command::List => {}
-        Command::Use { name } => contexts.switch_to(name)?,
+        Command::Use { name } => contexts.choose(name)?,
         Command::Add(add) => contexts.add(&add.name, &add.target()?)?,
         Command::Remove { name } => contexts.remove(name)?,
     }

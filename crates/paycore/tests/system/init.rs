@@ -204,6 +204,13 @@ fn a_context_is_selected_by_flag_variable_or_choice() {
     let listed = succeeds(&shell, "context use three");
     assert!(listed.contains("* three") && !listed.contains("pk_"), "{listed}");
     uses("", "3000");
+    let as_a_cron_job = |words: &str| {
+        let mut job = std::process::Command::new("setsid");
+        job.env_clear().env("HOME", shell.path("")).args(["-w", crate::support::BINARY]);
+        job.args(words.split(' ')).output().unwrap().status.code()
+    };
+    assert_eq!(as_a_cron_job("config show"), Some(64), "it follows no switch by hand");
+    assert_eq!(as_a_cron_job("config show --context two"), Some(0));
     fails(&shell, "cluster status", (78, "`three` has no topology"));
     fails(&shell, "config show --context tree", (78, "no context `tree`"));
     fails(&shell, "context use ../two", (64, "not a valid context name"));
