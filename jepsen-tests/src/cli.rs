@@ -45,7 +45,7 @@ enum Command {
     Run(Run),
     /// Test a cluster that is already running, in a new tenant
     ///
-    /// The tenant's accounts and their opening balances stay in the ledger. It needs the operator's API key.
+    /// It needs the operator's API key.
     Attach(Attach),
     /// Run workloads w1 and w2 under four fault families and scaling, 30 seconds each
     Short(Around),
@@ -109,6 +109,9 @@ struct Run {
 struct Attach {
     #[command(flatten)]
     access: Access,
+    /// Declare that the cluster may be broken, and that the run's invented money may stay in its books for ever
+    #[arg(long, required = true)]
+    disposable: bool,
     /// Workloads, as for `run`. Those that need a simulated bank or a test clock are refused
     #[arg(long, value_delimiter = ',', default_value = "w1,w2,w5,w6")]
     workload: Vec<Workload>,
@@ -570,6 +573,13 @@ mod tests {
     use clap::CommandFactory as _;
 
     use super::*;
+
+    #[test]
+    fn only_a_disposable_cluster_is_attached_to() {
+        let parses = |line: &str| Cli::try_parse_from(line.split(' ')).is_ok();
+        assert!(!parses("jepsen attach --context prod"));
+        assert!(parses("jepsen attach --context staging --disposable"));
+    }
 
     #[test]
     fn the_command_line_is_sound() {

@@ -37,6 +37,10 @@ pub struct Args {
     /// operator key, to open funded accounts and audit the books
     #[arg(long, value_name = "URL", conflicts_with = "spawn")]
     pub(super) cluster: Option<String>,
+    /// With --cluster, declare that the run's funded accounts may stay in its books for ever. Required unless the gateway is on
+    /// loopback and no API key is used
+    #[arg(long)]
+    pub(super) disposable: bool,
     /// With --cluster, declare that there is no other traffic, so that each shard's trial balance is checked too
     #[arg(long, requires = "cluster")]
     pub(super) alone: bool,

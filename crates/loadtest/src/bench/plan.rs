@@ -550,5 +550,15 @@ fn target(args: &Args, settings: &Client, trickle: u16) -> Result<Target, exit::
     }
     let gate =
         GatewayAddress::of(settings).map_err(|why| exit::Failure::config(format!("{why:#}")))?;
+    let is_a_trial = settings.api_key.is_none() && app::outbound::is_loopback(&settings.endpoint);
+    if !is_a_trial && !args.disposable {
+        let what = format!(
+            "--cluster {}: the run would leave invented money in this cluster's books for ever",
+            settings.endpoint
+        );
+        return Err(
+            exit::Failure::usage(what).with_hint("if it is a test cluster, pass --disposable")
+        );
+    }
     Ok(Target::Cluster { gate, is_alone: args.alone })
 }

@@ -39,7 +39,7 @@ pub(super) async fn run(
     let mut command = launcher::child_of_this_thread(Command::new(program));
     command.arg("bench").arg(workload.name());
     if let Some(gateway) = gateway {
-        command.arg("--cluster").arg(format!("http://{gateway}"));
+        command.arg("--cluster").arg(format!("http://{gateway}")).arg("--disposable");
     }
     if args.open {
         command.arg("--open");

@@ -69,7 +69,7 @@ impl Old {
         let (count, batch) = sample::size((10_000, 50), (60_000, 200));
         let words = format!(
             "bench transfer-uniform --cluster http://{} --shards {SHARDS} --count {count} --accounts 400 \
-             --batch {batch} --out {out} --api-key {}",
+             --batch {batch} --out {out} --disposable --api-key {}",
             self.cluster.endpoint, self.root
         );
         let mut bench = self.cluster.command(&words);
@@ -186,7 +186,7 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
     let (name, count) = (format!("load-{nodes}"), sample::size(600, 3_000));
     let words = format!(
         "bench transfer-uniform --cluster http://{} --shards {SHARDS} --count {count} --accounts 100 --batch 200 \
-         --out {name} --api-key {root}",
+         --out {name} --disposable --api-key {root}",
         new.endpoint
     );
     let (code, _, err) = new.run(&words);

@@ -42,7 +42,7 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
         (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
     };
-    let boss = format!("--api-key {}", keys[0]);
+    let boss = format!("--disposable --api-key {}", keys[0]);
 
     // Money from before the run does not count.
     let beside = format!("--baseline {}", cluster.home.path().join("first").display());
@@ -69,7 +69,8 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
     let wrong = [
         (format!("{boss} --shards 2"), 64, "the cluster has 1 shards, not 2"),
         (String::new(), 77, "UNAUTHENTICATED"),
-        (format!("--api-key {}", keys[1]), 77, "PERMISSION_DENIED"),
+        (format!("--api-key {}", keys[0]), 64, "pass --disposable"),
+        (format!("--disposable --api-key {}", keys[1]), 77, "PERMISSION_DENIED"),
         (format!("{boss} --slo pause_max<=1us"), 99, "pause_max<=1us missed"),
     ];
     for (number, (more, exit, said)) in wrong.into_iter().enumerate() {
