@@ -21,7 +21,32 @@ impl Client {
         to: Option<ValueDate>,
         group_by: Option<&str>,
     ) -> Result<TrialBalance, Error> {
+        self.read_trial_balance(from, to, group_by, false).await
+    }
+
+    /// As [`Self::trial_balance`], but if the archive cannot be read, the line `brought_forward` stands for the postings before
+    /// `from`, and `is_balanced` is false.
+    ///
+    /// # Errors
+    /// As [`Self::trial_balance`].
+    pub async fn unchecked_trial_balance(
+        &self,
+        from: Option<ValueDate>,
+        to: Option<ValueDate>,
+        group_by: Option<&str>,
+    ) -> Result<TrialBalance, Error> {
+        self.read_trial_balance(from, to, group_by, true).await
+    }
+
+    async fn read_trial_balance(
+        &self,
+        from: Option<ValueDate>,
+        to: Option<ValueDate>,
+        group_by: Option<&str>,
+        allow_unchecked: bool,
+    ) -> Result<TrialBalance, Error> {
         let request = GetTrialBalanceRequest {
+            allow_unchecked,
             from: value_date_text(from),
             to: value_date_text(to),
             group_by: group_by.unwrap_or_default().to_owned(),

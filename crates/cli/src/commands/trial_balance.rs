@@ -28,15 +28,23 @@ pub struct Args {
     /// Total the accounts by their values of this metadata key
     #[arg(long, value_name = "KEY")]
     group_by: Option<String>,
+    /// If the archive cannot be read, show the figures without checking them against the journal
+    #[arg(long)]
+    allow_unchecked: bool,
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let (context, key) = (CliContext::new(invocation)?, args.group_by.as_deref());
     app::block_on(async {
-        let report = context.connect().await?.trial_balance(args.from, args.to, key).await?;
+        let client = context.connect().await?;
+        let report = if args.allow_unchecked {
+            Box::pin(client.unchecked_trial_balance(args.from, args.to, key)).await?
+        } else {
+            Box::pin(client.trial_balance(args.from, args.to, key)).await?
+        };
         let text = text(&report, key.unwrap_or_default());
         context.screen().show(&View { json: transcode::to_json(&report), text })?;
-        if report.currencies.iter().all(|it| it.is_balanced) {
+        if report.currencies.iter().all(|it| it.debit_balances == it.credit_balances) {
             return Ok(());
         }
         Err(Failure::verdict(Verdict::Violated, "the stored balances disagree with the journal"))
@@ -72,7 +80,13 @@ fn table(section: &CurrencyTrialBalance, key: &str) -> String {
             money((closing >= 0).then_some(&size)),
         ]);
     }
-    let verdict = if section.is_balanced { "total, balanced" } else { "total, NOT BALANCED" };
+    let verdict = if section.is_balanced {
+        "total, balanced"
+    } else if section.debit_balances == section.credit_balances {
+        "total, NOT CHECKED"
+    } else {
+        "total, NOT BALANCED"
+    };
     let totals =
         [&section.debits, &section.credits, &section.debit_balances, &section.credit_balances];
     let totals = totals.map(|total| money(total.as_ref()));

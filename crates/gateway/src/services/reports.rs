@@ -43,13 +43,13 @@ impl Reports for Api {
         let mut sheet = Worksheet::new(from, to, cut_time);
         let mut filled = scan.fill(&mut sheet, &places).await;
         let failure = filled.as_ref().err().and_then(|why| DecodedStatus::read(why).failure());
-        if failure == Some(Failure::ArchiveUnavailable) {
+        if asked.allow_unchecked && failure == Some(Failure::ArchiveUnavailable) {
             sheet = Worksheet::without_earlier_days(from, to, cut_time);
             filled = Box::pin(scan.fill(&mut sheet, &places)).await;
         }
         filled.map_err(|error| if Instant::now() < deadline { error } else { out_of_time() })?;
         let report = sheet.finish().map_err(refused)?;
-        if report.currencies.iter().any(|it| !it.is_balanced) {
+        if report.currencies.iter().any(|it| it.debit_balances != it.credit_balances) {
             tracing::error!(tenant = tenant.0, cut, "a trial balance does not add up");
         }
         Ok(Response::new(report))

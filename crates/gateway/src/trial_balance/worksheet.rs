@@ -243,12 +243,13 @@ fn section(
     };
     let debit_balances = total(|it| it.closing.saturating_neg().max(0))?;
     let credit_balances = total(|it| it.closing.max(0))?;
+    let is_checked = lines.iter().all(|(it, _)| *it != Heading::Counterpart(BROUGHT_FORWARD));
     Ok(v1::CurrencyTrialBalance {
         currency_code: currency.code().to_owned(),
         lines: lines.iter().map(line).collect::<Result<_, Refusal>>()?,
         debits: total(|it| it.debits)?,
         credits: total(|it| it.credits)?,
-        is_balanced: debit_balances == credit_balances,
+        is_balanced: is_checked && debit_balances == credit_balances,
         debit_balances,
         credit_balances,
     })

@@ -81,7 +81,8 @@ fn every_read_of_local_days_works_without_the_store() {
         paths.extend(["pending", "returned"].map(|it| format!("/v1/transfers?{range}&state={it}")));
     }
     let balance = format!("/v1/accounts/{}/balance?at=2027-03-03T12:00:00Z", history.accounts[3]);
-    let report = "/v1/trial-balance?from=2027-03-03&to=2027-03-03";
+    let checked = "/v1/trial-balance?from=2027-03-03&to=2027-03-03";
+    let report = &format!("{checked}&allow_unchecked=true");
     let answers = |cluster: &Cluster| {
         let totals = read(cluster, report)["currencies"][0].take();
         let mut answers = Vec::from_iter(paths.iter().map(|path| read(cluster, path)));
@@ -96,8 +97,9 @@ fn every_read_of_local_days_works_without_the_store() {
     bucket.script(|_| Some(Fault::Refuse(403, "AccessDenied")));
     restart(&mut cluster);
     assert_eq!(answers(&cluster), before);
-    assert!(read(&cluster, report).to_string().contains("brought_forward"));
-    for archived in ["/v1/trial-balance?from=2027-03-01", &history.statement()] {
+    let unchecked = read(&cluster, report)["currencies"][0].take();
+    assert!(unchecked.to_string().contains("brought_forward") && unchecked["is_balanced"] == false);
+    for archived in [checked, "/v1/trial-balance?from=2027-03-01", &history.statement()] {
         assert!(get(&cluster.http, archived).unwrap().1.contains("ARCHIVE_UNAVAILABLE"));
     }
     let bills = ["trade", "funds"].map(|kind| format!("bills/2027-03-01/csv?kind={kind}"));
