@@ -91,18 +91,21 @@ fn assert_missing_days_are_found(cluster: &Cluster, whole: &str, later: &str) {
         std::fs::write(cluster.home.path().join("books.jsonl"), text).unwrap();
         cluster.run(&format!("audit verify books.jsonl {flags}"))
     };
-    assert!(verify(later, "").1.starts_with("VERIFIED hash chain"));
+    let (code, _, err) = verify(later, "");
+    assert!(code == 2 && err.contains("no trusted hash proves"), "{code}: {err}");
+    assert!(verify(later, "--untrusted").1.starts_with("CONSISTENT hash chain"));
     for (forged, gap) in [
         (without(whole, &[1], &["01"]), "shard 1 has no day before 2027-03-02"),
         (without(whole, &[0, 1, 2], &["01"]), "shard 0 has no day before 2027-03-02"),
         (without(later, &[1], &["02"]), "shard 1 has no day before 2027-03-03"),
         (without(later, &[2], &["03"]), "meta has no day after 2027-03-02"),
+        (without(later, &[0, 1, 2], &["03"]), "shard 0 has no day after 2027-03-02"),
         (without(later, &[0], &["02", "03"]), "shard 0 has no days"),
     ] {
-        let (code, out, err) = verify(&forged, "");
+        let (code, out, err) = verify(&forged, "--untrusted");
         assert!(code == 1 && err.contains(gap), "{gap}: {out}{err}");
-        let (_, out, _) = verify(&forged, "--allow-gaps");
-        assert!(out.starts_with("VERIFIED WITH GAPS") && out.contains(gap), "{gap}: {out}");
+        let (_, out, _) = verify(&forged, "--untrusted --allow-gaps");
+        assert!(out.starts_with("CONSISTENT WITH GAPS") && out.contains(gap), "{gap}: {out}");
     }
 }
 

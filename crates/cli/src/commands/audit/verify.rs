@@ -15,8 +15,9 @@ use serde::Serialize;
 ///
 /// Checks the hash chain, that every journal balances, and that opening balances plus postings give the closing
 /// balances. Exits with 1 and names the line of the first fault, or the shard whose first or last days are missing.
+/// Exits with 2 if a shard's last day has no trusted hash.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  paycore audit verify books.jsonl")]
+#[command(after_help = "Example:\n  paycore audit verify books.jsonl --untrusted")]
 pub(super) struct Verify {
     /// File written by `paycore audit export`, or - for standard input
     #[arg(value_name = "FILE")]
@@ -27,6 +28,9 @@ pub(super) struct Verify {
     /// Accept a shard that lacks days at either end of the export, because it was down on those dates
     #[arg(long)]
     allow_gaps: bool,
+    /// Accept days that no trusted hash proves, although a forger could have recomputed them
+    #[arg(long)]
+    untrusted: bool,
 }
 
 impl Verify {
@@ -50,7 +54,7 @@ impl Verify {
         let mut gaps = Vec::new();
         for gap in books::gaps(&shards, from, to) {
             let problem = format!("{} {}", group_name(gap.shard, shards.len()), gap.problem);
-            if gap.is_suspect && !self.allow_gaps {
+            if !self.allow_gaps {
                 let problem = format!("days are missing: {problem}");
                 return Err(invalid(Fault { line: None, day: None, problem }).with_hint(
                     "export the books again; if `paycore audit seals` never listed those days, pass --allow-gaps",
@@ -58,9 +62,19 @@ impl Verify {
             }
             gaps.push(problem);
         }
-        invocation
-            .screen
-            .show(&Report { shards: shards.iter().enumerate().map(Shard::new).collect(), gaps })
+        let is_proven = |it: &ShardSummary| it.trusted_through == it.last.map(|(date, _)| date);
+        let unproven = shards.iter().position(|shard| !is_proven(shard));
+        if let Some(shard) = unproven.filter(|_| !self.untrusted) {
+            let what = format!(
+                "{name} is consistent, but no trusted hash proves the last day of {}",
+                group_name(shard, shards.len())
+            );
+            return Err(Failure::verdict(Verdict::Undecided, what).with_hint(
+                "pass each shard's saved hash of that day with --trusted-hash, or pass --untrusted",
+            ));
+        }
+        let shards = shards.iter().enumerate().map(Shard::new).collect();
+        invocation.screen.show(&Report { is_trusted: unproven.is_none(), shards, gaps })
     }
 }
 
@@ -70,6 +84,7 @@ fn group_name(shard: usize, groups: usize) -> String {
 
 #[derive(Serialize)]
 struct Report {
+    is_trusted: bool,
     shards: Vec<Shard>,
     gaps: Vec<String>,
 }
@@ -120,10 +135,11 @@ impl Shard {
 
 impl Show for Report {
     fn text(&self, paint: Paint) -> String {
+        let word = if self.is_trusted { "VERIFIED" } else { "CONSISTENT" };
         let verdict = if self.gaps.is_empty() {
-            paint.good("VERIFIED")
+            paint.good(word)
         } else {
-            paint.bold("VERIFIED WITH GAPS")
+            paint.bold(&format!("{word} WITH GAPS"))
         };
         let mut text = format!("{verdict} hash chain, journals and balances");
         for shard in &self.shards {

@@ -99,5 +99,5 @@ fn export_books(cli: &mut Recorder) {
     assert_eq!(code, 0, "{stderr}");
     cli.record(export, books.as_bytes());
     cli.write("books.jsonl", &books);
-    cli.run("audit verify books.jsonl");
+    cli.run("audit verify books.jsonl --untrusted");
 }

@@ -41,7 +41,7 @@ fn a_cluster_keeps_its_day_offset_in_dates_books_and_backups() {
     });
     assert!(books.contains("\"transfer\""), "{books}");
     std::fs::write(cluster.home.path().join("books.jsonl"), books).unwrap();
-    cluster.json("audit verify books.jsonl");
+    cluster.json("audit verify books.jsonl --untrusted");
     back_up(&cluster, &store, "");
     cluster.json(&format!("cluster check-backup {store}"));
 
