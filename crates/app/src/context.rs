@@ -230,6 +230,22 @@ impl Aliases {
         })
     }
 
+    /// Removes every local alias and label of an account.
+    pub fn forget(&mut self, account: AccountId) -> Result<(), Failure> {
+        if self.labels_of(account).is_empty() {
+            return Ok(());
+        }
+        let (_lock, id) = (self.lock()?, account.to_string());
+        let mut kept = read(&self.path)?;
+        if kept.aliases.values().any(|named| *named == id) {
+            kept.aliases.retain(|_, named| *named != id);
+            write(&self.path, &kept)?;
+        }
+        self.kept = kept;
+        self.labels = labels::remove(&self.path, account)?;
+        Ok(())
+    }
+
     /// Re-reads the file under the lock and changes it, so that concurrent changes are not lost.
     fn change(
         &mut self,

@@ -50,8 +50,19 @@ pub(super) fn add(context: &Path, label: Label) -> Result<Vec<Label>, Failure> {
     if !labels.contains(&label) {
         labels.push(label);
         labels.drain(..labels.len().saturating_sub(super::ALIASES_MAX));
-        let text: String = labels.iter().map(Label::line).collect();
-        crate::replace_file::write(&path(context), &text)?;
+        write(context, &labels)?;
     }
     Ok(labels)
+}
+
+/// Drops an account's labels, and returns the others. The caller holds the context file's lock.
+pub(super) fn remove(context: &Path, account: AccountId) -> Result<Vec<Label>, Failure> {
+    let mut labels = read(context);
+    labels.retain(|label| label.account != account);
+    write(context, &labels).map(|()| labels)
+}
+
+fn write(context: &Path, labels: &[Label]) -> Result<(), Failure> {
+    let text: String = labels.iter().map(Label::line).collect();
+    crate::replace_file::write(&path(context), &text)
 }

@@ -10,7 +10,7 @@ use ledger::{Currency, IdError};
 use super::annotation::{AnnotationArgs, AnnotationView, MetadataArgs};
 use super::balance::freshness;
 use super::context::{CliContext, Sent, read_bound, read_currency, read_money};
-use super::views::{AccountView, Done};
+use super::views::{AccountView, Amount, Done};
 use app::Invocation;
 use app::exit::Failure;
 use app::options::KeyArg;
@@ -256,6 +256,9 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
         super::alias::check_unused(alias, context)?;
     }
     app::block_on(async {
+        if let Some(limit) = limit.filter(|_| !currency.is_asset()) {
+            Box::pin(check_cap(limit, currency, &args.key, context)).await?;
+        }
         let sent = context.send(request, Some(currency), &args.key).await?;
         let named = match (&args.alias, sent.posted.account.or(args.id)) {
             (Some(alias), Some(account)) => {
@@ -279,6 +282,28 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
         context.screen().show(&done)?;
         identified.and(limited).and(named.map(drop))
     })
+}
+
+/// Refuses a limit that the tenant's cap has no room for, before an account is opened without it.
+async fn check_cap(
+    limit: i64,
+    currency: Currency,
+    key: &KeyArg,
+    context: &CliContext<'_>,
+) -> Result<(), Failure> {
+    let caps = context.connect().await?.overdraft_caps().await?;
+    let own = caps.iter().find(|it| it.currency == currency);
+    let (cap, used) = own.map_or((0, 0), |it| (it.cap, it.used));
+    let available = cap.saturating_sub(used).max(0);
+    // An earlier run under this key may have taken the room.
+    if limit <= available || (key.idempotency_key.is_some() && limit <= used) {
+        return Ok(());
+    }
+    let [available, requested] = [available, limit].map(|minor| Amount::new(minor, currency));
+    let what = format!(
+        "the limit would rise by {requested}, and {available} of the tenant's overdraft cap is left; no account was opened"
+    );
+    Err(Failure::coded("OVERDRAFT_CAP_EXCEEDED", what))
 }
 
 /// Sets the limit in a second request under the same key, so that the command can be rerun.

@@ -192,7 +192,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         if let Command::Sweep { payout, .. } | Command::Claim(payout) = &args.command {
             payout.wait.repayment(&sent, &context).await?;
         }
-        context.screen().show(&Done::new(done, &sent))
+        context.screen().show(&Done::new(done, &sent))?;
+        if matches!(args.command, Command::Erase(_)) {
+            context.aliases().clone().forget(wallet)?;
+        }
+        Ok(())
     })
 }
 

@@ -45,6 +45,7 @@ mod http;
 mod init;
 mod listeners;
 mod lists;
+mod local_names;
 mod majority;
 mod manual;
 mod name_server;

@@ -42,6 +42,10 @@ fn every_client_reads_assets_and_the_kinds_of_accounts() {
     ] {
         cluster.json(&words);
     }
+    let unopened = id(5, 0);
+    let open = format!("account open --currency CNY --kind overdraft --limit 0.01 --id {unopened}");
+    fails(&cluster, &open, "OVERDRAFT_CAP_EXCEEDED");
+    fails(&cluster, &format!("account show {unopened}"), "ACCOUNT_NOT_FOUND");
     let shown = cluster.json(&format!("account show {bank}"));
     let amounts = ["balance", "available", "overdraft_limit"].map(|it| &shown[it]["amount"]);
     assert_eq!(json!([shown["kind"], amounts]), json!(["external", [-3_000, 6_500, 10_000]]));
