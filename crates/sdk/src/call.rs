@@ -31,6 +31,7 @@ use crate::device_keys::Device;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::retry::Attempts;
+use crate::unanswered::{Payment, Requests};
 
 /// How long after an attempt's deadline the client gives it up. The gateway's own verdict should come first.
 const GRACE: Duration = Duration::from_millis(250);
@@ -56,6 +57,16 @@ impl<R> Call<R> {
     pub(crate) fn signed(&self, device: &Device) -> v1::SignedRequest {
         device.sign(self.path, &self.message)
     }
+
+    pub(crate) fn payment(&self) -> Option<Payment> {
+        Payment::read(self.path, &self.message.encode_to_vec())
+    }
+}
+
+impl<R> Requests for &Call<R> {
+    fn payments(&self) -> Vec<Option<Payment>> {
+        vec![self.payment()]
+    }
 }
 
 impl Client {
@@ -70,10 +81,14 @@ impl Client {
         call: Call<R>,
         read: impl Fn(R) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        if let Some(device) = &self.device {
-            return Box::pin(self.write_signed(&call.signed(device), read)).await;
-        }
-        self.write_with(|left| self.unary(timed(call.clone(), left)), read).await
+        self.unanswered.check_one(&&call)?;
+        let mut watch = self.unanswered.watch(&call);
+        let result = match &self.device {
+            Some(device) => Box::pin(self.write_signed(&call.signed(device), read)).await,
+            None => self.write_with(|left| self.unary(timed(call.clone(), left)), read).await,
+        };
+        watch.end(std::slice::from_ref(&result));
+        result
     }
 
     pub(crate) async fn write_signed<R: Message + Default, T>(

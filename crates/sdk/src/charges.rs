@@ -243,7 +243,7 @@ impl ChargeRequest {
     }
 
     fn fresh(wanted: Wanted) -> Self {
-        Self { wanted }.with_key(crate::new_key())
+        Self { wanted }.with_key(crate::key::invented_key())
     }
 }
 

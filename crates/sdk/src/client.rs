@@ -23,6 +23,7 @@ use crate::posted::Posted;
 use crate::request::Request;
 use crate::session::Session;
 use crate::tls::Tls;
+use crate::unanswered::Unanswered;
 
 /// A connection to a cluster, through one gateway or several. Clones share it; calls may overlap.
 #[derive(Clone, Debug)]
@@ -32,6 +33,7 @@ pub struct Client {
     timeout: Duration,
     pub(crate) password: PaymentPassword,
     pub(crate) device: Option<Arc<Device>>,
+    pub(crate) unanswered: Arc<Unanswered>,
 }
 
 impl Client {
@@ -84,6 +86,7 @@ impl Client {
             timeout: DEADLINE_DEFAULT,
             password: PaymentPassword::default(),
             device: None,
+            unanswered: Arc::default(),
         }
     }
 
@@ -153,12 +156,13 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn send(&self, request: &Request) -> Result<Posted, Error> {
-        match request.signature() {
-            Some(signed) => {
-                Box::pin(self.write_signed(signed, |posted| Posted::read(&posted))).await
-            }
-            None => self.write(request.call()).await,
-        }
+        let Some(signed) = request.signature() else { return self.write(request.call()).await };
+        let requests = std::slice::from_ref(request);
+        self.unanswered.check_one(&requests)?;
+        let mut watch = self.unanswered.watch(requests);
+        let result = Box::pin(self.write_signed(signed, |posted| Posted::read(&posted))).await;
+        watch.end(std::slice::from_ref(&result));
+        result
     }
 
     /// Sends 1 to 8,192 independent requests; the batch is not atomic. Returns one result per request, in order.
@@ -171,13 +175,20 @@ impl Client {
         let part = |places: &[usize]| {
             Call::of(&batch(places.iter().filter_map(|place| requests.get(*place))))
         };
-        self.write_each(requests.len(), part, |answer| answer.outcomes).await
+        if let Err(refusals) = self.unanswered.check(&requests) {
+            return refusals;
+        }
+        let mut watch = self.unanswered.watch(requests);
+        let results = self.write_each(requests.len(), part, |answer| answer.outcomes).await;
+        watch.end(&results);
+        results
     }
 
     /// Opens a session: a stream that can have many frames of requests in flight.
     #[must_use]
     pub fn session(&self) -> Session {
-        Session::start(AnyGateway::of(self.clone()), AnyGateway::destination, self.timeout)
+        let (dial, unanswered) = (AnyGateway::of(self.clone()), Arc::clone(&self.unanswered));
+        Session::start(dial, AnyGateway::destination, self.timeout, unanswered)
     }
 
     /// The channel to the gateway at a position, with this client's credentials. It checks no request's additions.

@@ -253,7 +253,7 @@ impl CustomerRequest {
     }
 
     fn fresh(wanted: Wanted) -> Self {
-        Self { wanted }.with_key(crate::new_key())
+        Self { wanted }.with_key(crate::key::invented_key())
     }
 }
 

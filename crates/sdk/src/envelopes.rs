@@ -50,7 +50,7 @@ impl NewEnvelope {
             Split::Directed(named) => (v1::EnvelopeSplit::Directed, 0, named),
         };
         let message = v1::CreateEnvelopeRequest {
-            idempotency_key: crate::new_key(),
+            idempotency_key: crate::key::invented_key(),
             sender_account: account_name(sender),
             amount: Some(amount.into()),
             share_count,

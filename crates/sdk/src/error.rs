@@ -21,6 +21,9 @@ const EXIT_REJECTED: u8 = 3;
 /// The CLI's exit code for a malformed response.
 const EXIT_PROTOCOL: u8 = 76;
 
+/// The violation of a refused repetition that holds the earlier key.
+const EARLIER_KEY: &str = "earlier_key";
+
 /// Why a call did not succeed. The variant tells whether the request may have been applied, and whether to retry.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -161,6 +164,14 @@ impl Error {
         ReturnedSplit::read(metadata)
     }
 
+    /// The key of an identical payment whose outcome is unknown, if this one was refused for that. Send the request with this key
+    /// to resume that payment, or with a new one to pay again.
+    #[must_use]
+    pub fn earlier_key(&self) -> Option<&str> {
+        let Self::Refused { violations, .. } = self else { return None };
+        violations.iter().find(|it| it.field == EARLIER_KEY).map(|it| it.description.as_ref())
+    }
+
     /// The exit code that the CLI uses for this error.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
@@ -190,6 +201,25 @@ impl Error {
             | Self::Unknown { .. }
             | Self::Unreadable(_) => self,
         }
+    }
+
+    /// The refusal of a payment that may repeat the one with this key, or of another request in its batch.
+    pub(crate) fn of_repetition(earlier_key: Option<&str>) -> Self {
+        let message = earlier_key.map_or_else(
+            || "not sent, because another request of the batch may repeat a payment".to_owned(),
+            |key| {
+                format!(
+                    "not sent, because an identical payment with the key {key} has an unknown outcome; \
+                     pass that key to `with_key` to resume it, or a new key to pay again"
+                )
+            },
+        );
+        let violation = |key: &str| FieldViolation {
+            field: EARLIER_KEY.into(),
+            description: key.to_owned().into(),
+        };
+        let violations = earlier_key.map(violation).into_iter().collect();
+        Self::Refused { code: "MISSING_KEY".to_owned(), message, violations }
     }
 
     pub(crate) fn of_status(status: &Status) -> Self {

@@ -1,6 +1,6 @@
 //! Fresh idempotency keys.
 
-use std::sync::Mutex;
+use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
 use uuid::{ContextV7, Timestamp, Uuid};
@@ -8,11 +8,28 @@ use uuid::{ContextV7, Timestamp, Uuid};
 /// Keeps the keys that this process makes within one millisecond in order.
 static SEQUENCE: Mutex<ContextV7> = Mutex::new(ContextV7::new());
 
-/// Generates an idempotency key: a UUIDv7 with the current time. Requests get such a key by default.
+/// The last 32 bits of a key are random, and order nothing.
+const MARK_FROM: usize = 28;
+
+/// How this process ends the keys that it invents, which tells them from those that a caller has chosen.
+static MARK: LazyLock<String> = LazyLock::new(|| new_key().split_off(MARK_FROM));
+
+/// Generates an idempotency key: a UUIDv7 with the current time.
 #[must_use]
 pub fn new_key() -> String {
     let now = Duration::from_millis(runtime::wall_ms());
     Uuid::new_v7(Timestamp::from_unix(&SEQUENCE, now.as_secs(), now.subsec_nanos())).to_string()
+}
+
+/// The key of a payment whose caller gives none.
+pub(crate) fn invented_key() -> String {
+    let mut key = new_key();
+    key.replace_range(MARK_FROM.., &MARK);
+    key
+}
+
+pub(crate) fn is_invented(key: &str) -> bool {
+    key.get(MARK_FROM..) == Some(MARK.as_str())
 }
 
 #[cfg(test)]

@@ -92,6 +92,7 @@ mod tls;
 mod transactions;
 mod transfers;
 mod treasury;
+mod unanswered;
 mod unclaimed;
 mod value_dates;
 mod views;

@@ -23,7 +23,7 @@ impl NewOffer {
     #[must_use]
     pub fn new(sender: AccountId, receiver: AccountId, amount: Money) -> Self {
         let message = v1::CreateOfferRequest {
-            idempotency_key: crate::new_key(),
+            idempotency_key: crate::key::invented_key(),
             sender_account: account_name(sender),
             receiver_account: account_name(receiver),
             amount: Some(amount.into()),

@@ -22,7 +22,7 @@ impl NewPayment {
     #[must_use]
     pub fn new(payer: AccountId, payee: impl Into<String>, amount: Money) -> Self {
         let message = v1::PayRequest {
-            idempotency_key: crate::new_key(),
+            idempotency_key: crate::key::invented_key(),
             payer_account: account_name(payer),
             payee: payee.into(),
             amount: Some(amount.into()),

@@ -28,7 +28,7 @@ impl NewRepayment {
     #[must_use]
     pub fn new(payer: AccountId, card: impl Into<String>, amount: Money) -> Self {
         let message = v1::CreateRepaymentRequest {
-            idempotency_key: crate::new_key(),
+            idempotency_key: crate::key::invented_key(),
             payer_account: account_name(payer),
             card: card.into(),
             amount: Some(amount.into()),

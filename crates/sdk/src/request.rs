@@ -1,5 +1,6 @@
 //! Ledger requests, each with its idempotency key.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::{
@@ -15,11 +16,12 @@ use wire::proto::v1::request::Command;
 use crate::call::Call;
 use crate::device_keys::Device;
 use crate::money::{Money, units};
+use crate::unanswered::{Payment, Requests};
 
 /// A ledger operation and its idempotency key, which is a fresh UUIDv7 unless set by [`Request::with_key`].
 ///
-/// Keep the request until its outcome is known. Resending it is safe; building a new one could apply the operation
-/// twice.
+/// Resend the same value until its outcome is known. Until then, the client refuses an identical payment that has no key of the
+/// caller's: see [`crate::Error::earlier_key`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Request {
     command: Command,
@@ -382,7 +384,7 @@ impl Request {
     }
 
     pub(crate) fn fresh(command: Command) -> Self {
-        Self::of(command).with_key(crate::new_key())
+        Self::of(command).with_key(crate::key::invented_key())
     }
 
     /// A command that has its key.
@@ -428,6 +430,22 @@ impl Request {
     pub(crate) fn message(&self) -> v1::Request {
         let signed = self.signature().cloned().map(Box::new).map(Command::Signed);
         v1::Request { command: Some(signed.unwrap_or_else(|| self.command.clone())) }
+    }
+}
+
+impl Requests for &[Request] {
+    fn payments(&self) -> Vec<Option<Payment>> {
+        self.iter().map(|request| request.call().payment()).collect()
+    }
+}
+
+impl Requests for Arc<v1::SessionRequest> {
+    fn payments(&self) -> Vec<Option<Payment>> {
+        let payment = |request: &v1::Request| match request.command.clone()? {
+            Command::Signed(signed) => Payment::read(&signed.method, &signed.request),
+            command => Request::of(command).call().payment(),
+        };
+        self.requests.iter().map(payment).collect()
     }
 }
 

@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures::future::OptionFuture;
@@ -34,6 +34,7 @@ use crate::posted::Posted;
 use crate::read_batch::{ReadRequest, ReadResult, check_count};
 use crate::request::Request;
 use crate::retry::Pauses;
+use crate::unanswered::{Unanswered, Watch};
 
 /// Maximum requests in flight in one session. A gateway reads no more than this from a session.
 const REQUESTS_MAX: usize = 32_768;
@@ -62,6 +63,7 @@ pub struct Session {
     frames: mpsc::Sender<Frame>,
     room: Arc<Semaphore>,
     timeout: Duration,
+    unanswered: Arc<Unanswered>,
 }
 
 /// A frame in flight. Resolves to one result per request, in order.
@@ -69,6 +71,8 @@ pub struct Session {
 pub struct Pending {
     results: oneshot::Receiver<Results>,
     requests: usize,
+    /// `None` if the frame was refused.
+    watch: Option<Watch<Arc<SessionRequest>>>,
 }
 
 /// A frame of reads in flight. Resolves to one result per read, in order.
@@ -87,7 +91,7 @@ enum Caller {
 /// An unanswered frame, with the channel to its caller.
 #[derive(Debug)]
 struct Frame {
-    message: SessionRequest,
+    message: Arc<SessionRequest>,
     additions: Additions,
     deadline: Instant,
     caller: Caller,
@@ -119,7 +123,7 @@ impl Session {
     /// knows, so the transport must lead only to gateways that are at least as new as this SDK.
     #[must_use]
     pub fn over(dial: impl Dial, timeout: Duration) -> Self {
-        Self::start(dial, |_| None, timeout)
+        Self::start(dial, |_| None, timeout, Arc::default())
     }
 
     /// `destination` tells where the stream leads that `dial` has just opened.
@@ -127,11 +131,12 @@ impl Session {
         dial: D,
         destination: fn(&mut D) -> Option<Destination>,
         timeout: Duration,
+        unanswered: Arc<Unanswered>,
     ) -> Self {
         let (frames, incoming) = mpsc::channel(FRAMES_WAITING_MAX);
         let driver = Driver { incoming, is_open: true, unanswered: BTreeMap::new(), next_id: 0 };
         let _goes_on = runtime::spawn(driver.run(dial, destination));
-        Self { frames, room: Arc::new(Semaphore::new(REQUESTS_MAX)), timeout }
+        Self { frames, room: Arc::new(Semaphore::new(REQUESTS_MAX)), timeout, unanswered }
     }
 
     /// Queues a frame of 1 to 8,192 requests, waiting for capacity if necessary. Await the returned [`Pending`] for the
@@ -168,7 +173,7 @@ impl Session {
             ..Default::default()
         };
         let (sender, results) = oneshot::channel();
-        self.queue(message, reads.len(), Caller::Reader(sender)).await?;
+        self.queue(Arc::new(message), reads.len(), Caller::Reader(sender)).await?;
         Ok(PendingReads { results, reads: reads.len() })
     }
 
@@ -188,13 +193,18 @@ impl Session {
         // An oversized frame would end the stream for all other frames too.
         check_size(count, message.encoded_len())?;
         let (sender, results) = oneshot::channel();
-        self.queue(message, count, Caller::Writer(sender)).await?;
-        Ok(Pending { results, requests: count })
+        let message = Arc::new(message);
+        if let Err(refusals) = self.unanswered.check(&message) {
+            drop(sender.send(refusals.into_iter().map(Err).collect()));
+            return Ok(Pending { results, requests: count, watch: None });
+        }
+        self.queue(Arc::clone(&message), count, Caller::Writer(sender)).await?;
+        Ok(Pending { results, requests: count, watch: Some(self.unanswered.watch(message)) })
     }
 
     async fn queue(
         &self,
-        message: SessionRequest,
+        message: Arc<SessionRequest>,
         count: usize,
         caller: Caller,
     ) -> Result<(), Error> {
@@ -203,7 +213,7 @@ impl Session {
         let permits = u32::try_from(count).expect("at most 8,192");
         let room = Arc::clone(&self.room).acquire_many_owned(permits).await;
         let frame = Frame {
-            additions: Additions::of(&message),
+            additions: Additions::of(&*message),
             message,
             deadline: after(self.timeout),
             caller,
@@ -219,10 +229,12 @@ impl Future for Pending {
     type Output = Results;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Results> {
-        let requests = self.requests;
-        Pin::new(&mut self.results)
-            .poll(context)
-            .map(|results| results.unwrap_or_else(|_| stopped(requests)))
+        let results = ready!(Pin::new(&mut self.results).poll(context));
+        let results = results.unwrap_or_else(|_| stopped(self.requests));
+        if let Some(watch) = &mut self.watch {
+            watch.end(&results);
+        }
+        Poll::Ready(results)
     }
 }
 
@@ -403,10 +415,9 @@ impl Driver {
         frame.map(|frame| self.take(frame))
     }
 
-    fn take(&mut self, mut frame: Frame) -> u64 {
+    fn take(&mut self, frame: Frame) -> u64 {
         let id = self.next_id;
         self.next_id = id.wrapping_add(1);
-        frame.message.id = id;
         self.unanswered.insert(id, frame);
         id
     }
@@ -419,7 +430,7 @@ impl Driver {
         frame.is_sent = true;
         let left = frame.deadline.saturating_duration_since(Instant::now()).as_millis();
         let timeout_ms = u32::try_from(left).unwrap_or(u32::MAX).max(1);
-        Some(SessionRequest { timeout_ms, ..frame.message.clone() })
+        Some(SessionRequest { id, timeout_ms, ..SessionRequest::clone(&frame.message) })
     }
 
     fn answer(&mut self, answer: SessionResponse) {

@@ -11,8 +11,8 @@ mod support;
 
 use std::time::{Duration, Instant};
 
-use futures::TryStreamExt;
 use futures::stream::Pending;
+use futures::{FutureExt, TryStreamExt};
 use paycore_client::{
     AccountId, Client, Currency, Dial, Error, Freshness, Money, Rejection, Request, Session,
 };
@@ -90,6 +90,43 @@ async fn a_call_ends_in_time_although_its_handshake_does_not() {
     let (client, request) = (client.with_timeout(HASTY), request());
     let sent = tokio::time::timeout(PATIENT / 2, client.send(&request)).await;
     assert!(sent.unwrap().unwrap_err().is_retryable());
+}
+
+fn annotated() -> Request {
+    request().with_metadata((0..8).map(|number| (number.to_string(), "x")))
+}
+
+#[tokio::test]
+async fn a_payment_that_is_built_again_is_refused_until_the_first_is_resumed() {
+    let (script, client) = play([Say::Nothing], HASTY).await;
+    let first = annotated();
+    assert!(client.send(&first).await.unwrap_err().is_unknown());
+    let client = client.with_timeout(PATIENT);
+    let refusals = [
+        client.send(&annotated()).await,
+        client.send_batch(&[request(), annotated()]).await.remove(1),
+        client.session().send(&[annotated()]).await.unwrap().await.remove(0),
+    ];
+    for refusal in refusals {
+        assert_eq!(refusal.unwrap_err().earlier_key(), Some(first.key()));
+    }
+    assert!(script.keys.lock().unwrap().iter().all(|key| key == first.key()));
+
+    client.send(&request()).await.unwrap();
+    client.send(&annotated().with_key(paycore_client::new_key())).await.unwrap();
+    client.send(&annotated().with_key(first.key())).await.unwrap();
+    client.send(&annotated()).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_dropped_call_is_remembered() {
+    let (_, client) = play([], PATIENT).await;
+    let (single, framed) = (annotated(), [request(), request()]);
+    assert!(client.send(&single).now_or_never().is_none());
+    drop(client.session().send(&framed).await.unwrap());
+    let results = client.send_batch(&[annotated(), request(), request()]).await;
+    let earlier = results.iter().map(|it| it.as_ref().unwrap_err().earlier_key().unwrap());
+    assert!(earlier.eq([single.key(), framed[0].key(), framed[1].key()]), "{results:?}");
 }
 
 #[tokio::test]

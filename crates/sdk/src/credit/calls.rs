@@ -12,7 +12,42 @@ use wire::proto::v1::credit_operation::Request;
 use super::{CreditRequest, LineId};
 use crate::call::Call;
 use crate::client::check_size;
+use crate::unanswered::{Payment, Requests};
 use crate::{Annotated, Client, Error, Event, ListPage, ListQuery, Posted};
+
+fn call(request: Request) -> Call {
+    match request {
+        Request::Open(it) => Call::of(&it),
+        Request::SetLimit(it) => Call::of(&it),
+        Request::SetFrozen(it) => Call::of(&it),
+        Request::SetAutopay(it) => Call::of(&it),
+        Request::Close(it) => Call::of(&it),
+        Request::Pay(it) => Call::of(&it),
+        Request::Draw(it) => Call::of(&it),
+        Request::CancelDraw(it) => Call::of(&it),
+        Request::Repay(it) => Call::of(&it),
+        Request::Bounce(it) => Call::of(&it),
+        Request::Convert(it) => Call::of(&it),
+        Request::Settle(it) => Call::of(&it),
+        Request::Prepay(it) => Call::of(&it),
+        Request::Restructure(it) => Call::of(&it),
+        Request::Accelerate(it) => Call::of(&it),
+        Request::WriteOff(it) => Call::of(&it),
+        Request::PayOff(it) => Call::of(&it),
+        Request::Dispute(it) => Call::of(&it),
+        Request::DecideDispute(it) => Call::of(&it),
+        Request::RequestRestructuring(it) => Call::of(&it),
+        Request::RefuseRestructuring(it) => Call::of(&it),
+        Request::Correct(it) => Call::of(&it),
+        Request::SetTerms(it) => Call::of(&it),
+    }
+}
+
+impl Requests for &[CreditRequest] {
+    fn payments(&self) -> Vec<Option<Payment>> {
+        self.iter().map(|request| call(request.message()).payment()).collect()
+    }
+}
 
 impl Client {
     /// Changes a credit line. Retries like [`Client::send`].
@@ -20,32 +55,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn credit(&self, request: &CreditRequest) -> Result<Posted, Error> {
-        let call = match request.message_with(self.password.reveal()) {
-            Request::Open(it) => Call::of(&it),
-            Request::SetLimit(it) => Call::of(&it),
-            Request::SetFrozen(it) => Call::of(&it),
-            Request::SetAutopay(it) => Call::of(&it),
-            Request::Close(it) => Call::of(&it),
-            Request::Pay(it) => Call::of(&it),
-            Request::Draw(it) => Call::of(&it),
-            Request::CancelDraw(it) => Call::of(&it),
-            Request::Repay(it) => Call::of(&it),
-            Request::Bounce(it) => Call::of(&it),
-            Request::Convert(it) => Call::of(&it),
-            Request::Settle(it) => Call::of(&it),
-            Request::Prepay(it) => Call::of(&it),
-            Request::Restructure(it) => Call::of(&it),
-            Request::Accelerate(it) => Call::of(&it),
-            Request::WriteOff(it) => Call::of(&it),
-            Request::PayOff(it) => Call::of(&it),
-            Request::Dispute(it) => Call::of(&it),
-            Request::DecideDispute(it) => Call::of(&it),
-            Request::RequestRestructuring(it) => Call::of(&it),
-            Request::RefuseRestructuring(it) => Call::of(&it),
-            Request::Correct(it) => Call::of(&it),
-            Request::SetTerms(it) => Call::of(&it),
-        };
-        self.write(call).await
+        self.write(call(request.message_with(self.password.reveal()))).await
     }
 
     /// Sends 1 to 8,192 independent requests, like [`Client::send_batch`]. None may pay a scanned code.
@@ -56,7 +66,13 @@ impl Client {
         let part = |places: &[usize]| {
             Call::of(&batch(places.iter().filter_map(|place| requests.get(*place))))
         };
-        self.write_each(requests.len(), part, |answer| answer.outcomes).await
+        if let Err(refusals) = self.unanswered.check(&requests) {
+            return refusals;
+        }
+        let mut watch = self.unanswered.watch(requests);
+        let results = self.write_each(requests.len(), part, |answer| answer.outcomes).await;
+        watch.end(&results);
+        results
     }
 
     /// Quotes a purchase, draw, repayment, conversion, settlement, prepayment, restructuring or pay-off.

@@ -8,7 +8,8 @@ use wire::proto::v1::credit_operation::Request;
 use wire::proto::v1::{self, QuotedOperation as Quoted};
 
 use super::{Instalments, LineId};
-use crate::{Money, new_key};
+use crate::Money;
+use crate::key::invented_key;
 
 /// A change to a credit line. It holds its idempotency key, so resending it is safe.
 /// Without a `card`, money comes from the wallet or goes to it.
@@ -20,7 +21,7 @@ impl CreditRequest {
     /// Opens a line for an approved application. Lender only.
     pub fn open(line: impl Borrow<LineId>, limit: Money, bill_day: u8, decision_id: &str) -> Self {
         Self(Request::Open(v1::OpenCreditLineRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             account: account_name(line.borrow().account),
             product: line.borrow().product.clone(),
             limit: Some(limit.into()),
@@ -32,7 +33,7 @@ impl CreditRequest {
     /// Sets the limit. Lender only.
     pub fn set_limit(line: impl Borrow<LineId>, limit: Money, decision_id: &str) -> Self {
         Self(Request::SetLimit(v1::SetCreditLimitRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             limit: Some(limit.into()),
             decision_id: decision_id.to_owned(),
@@ -42,7 +43,7 @@ impl CreditRequest {
     /// Freezes or unfreezes the line. Lender only.
     pub fn set_frozen(line: impl Borrow<LineId>, is_frozen: bool) -> Self {
         Self(Request::SetFrozen(v1::SetCreditFrozenRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             is_frozen: Some(is_frozen),
         }))
@@ -55,7 +56,7 @@ impl CreditRequest {
         card: Option<CardId>,
     ) -> Self {
         Self(Request::SetAutopay(v1::SetCreditAutopayRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             autopay: autopay.into(),
             card: card_id(card),
@@ -66,7 +67,7 @@ impl CreditRequest {
     /// Closes the line. Its debt stays payable.
     pub fn close(line: impl Borrow<LineId>) -> Self {
         Self(Request::Close(v1::CloseCreditLineRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             password: String::new(),
         }))
@@ -80,7 +81,7 @@ impl CreditRequest {
         plan: Option<Instalments>,
     ) -> Self {
         Self(Request::Pay(v1::PayWithCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             payee: payee.to_string(),
             amount: Some(amount.into()),
@@ -97,7 +98,7 @@ impl CreditRequest {
         plan: Option<Instalments>,
     ) -> Self {
         Self(Request::Draw(v1::DrawCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             amount: Some(amount.into()),
             card: card_id(card),
@@ -108,7 +109,7 @@ impl CreditRequest {
     /// Returns cash that was drawn today.
     pub fn cancel_draw(line: impl Borrow<LineId>, amount: Money) -> Self {
         Self(Request::CancelDraw(v1::CancelCreditDrawRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             amount: Some(amount.into()),
             ..Default::default()
@@ -118,7 +119,7 @@ impl CreditRequest {
     /// Returns a loan that was made today.
     pub fn cancel_loan(line: impl Borrow<LineId>, plan: u32) -> Self {
         Self(Request::CancelDraw(v1::CancelCreditDrawRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             plan,
             ..Default::default()
@@ -128,7 +129,7 @@ impl CreditRequest {
     /// Repays debt, the oldest bill first.
     pub fn repay(line: impl Borrow<LineId>, amount: Money, card: Option<CardId>) -> Self {
         Self(Request::Repay(v1::RepayCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             amount: Some(amount.into()),
             card: card_id(card),
@@ -139,7 +140,7 @@ impl CreditRequest {
     /// Undoes the card repayment with this activity id. Lender only.
     pub fn bounce(line: impl Borrow<LineId>, activity: impl Display) -> Self {
         Self(Request::Bounce(v1::BounceCreditRepaymentRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().activity_name(activity),
         }))
     }
@@ -147,7 +148,7 @@ impl CreditRequest {
     /// Turns the current bill into a plan.
     pub fn convert_bill(line: impl Borrow<LineId>, plan: Instalments) -> Self {
         Self(Request::Convert(v1::ConvertCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             instalments: Some(plan.into()),
             ..Default::default()
@@ -162,7 +163,7 @@ impl CreditRequest {
         plan: Instalments,
     ) -> Self {
         Self(Request::Convert(v1::ConvertCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             amount: Some(amount.into()),
             charge: charge.map(charge_name).unwrap_or_default(),
@@ -179,7 +180,7 @@ impl CreditRequest {
         quoted: Option<Money>,
     ) -> Self {
         Self(Request::Settle(v1::SettleCreditPlanRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().plan_name(plan),
             card: card_id(card),
             quoted: quoted.map(Into::into),
@@ -194,7 +195,7 @@ impl CreditRequest {
         card: Option<CardId>,
     ) -> Self {
         Self(Request::Prepay(v1::PrepayCreditPlanRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().plan_name(plan),
             amount: Some(amount.into()),
             card: card_id(card),
@@ -210,7 +211,7 @@ impl CreditRequest {
         waiver: Option<Money>,
     ) -> Self {
         Self(Request::Restructure(v1::RestructureCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             instalments: Some(plan.into()),
             waiver: waiver.map(Into::into),
@@ -220,7 +221,7 @@ impl CreditRequest {
     /// Makes the unbilled principal of every plan overdue. Lender only.
     pub fn accelerate(line: impl Borrow<LineId>) -> Self {
         Self(Request::Accelerate(v1::AccelerateCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
         }))
     }
@@ -228,7 +229,7 @@ impl CreditRequest {
     /// Writes off all debt, and closes the line. Lender only.
     pub fn write_off(line: impl Borrow<LineId>) -> Self {
         Self(Request::WriteOff(v1::WriteOffCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
         }))
     }

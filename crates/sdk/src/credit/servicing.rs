@@ -11,13 +11,14 @@ use wire::proto::v1::{self, CreditCorrection};
 use super::request::card_id;
 use super::{CreditRequest, LineId};
 use crate::call::Call;
-use crate::{Client, Error, ListPage, ListQuery, Money, Posted, new_key};
+use crate::key::invented_key;
+use crate::{Client, Error, ListPage, ListQuery, Money, Posted};
 
 impl CreditRequest {
     /// Repays everything, plans included, for no more than the quoted price if one is given.
     pub fn pay_off(line: impl Borrow<LineId>, card: Option<CardId>, quoted: Option<Money>) -> Self {
         Self(Request::PayOff(v1::PayOffCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             card: card_id(card),
             quoted: quoted.map(Into::into),
@@ -33,7 +34,7 @@ impl CreditRequest {
         reason: &str,
     ) -> Self {
         Self(Request::Dispute(v1::DisputeCreditPurchaseRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().activity_name(purchase),
             amount: amount.map(Into::into),
             reason: reason.to_owned(),
@@ -48,7 +49,7 @@ impl CreditRequest {
         reason: &str,
     ) -> Self {
         Self(Request::DecideDispute(v1::DecideCreditDisputeRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().activity_name(purchase),
             is_upheld: Some(is_upheld),
             reason: reason.to_owned(),
@@ -58,7 +59,7 @@ impl CreditRequest {
     /// Asks the lender to restructure all debt. [`Self::restructure`] grants it.
     pub fn request_restructuring(line: impl Borrow<LineId>, periods: u16, reason: &str) -> Self {
         Self(Request::RequestRestructuring(v1::RequestCreditRestructuringRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             periods: periods.into(),
             cost_max_minor: None,
@@ -70,7 +71,7 @@ impl CreditRequest {
     /// Refuses the open request for restructuring. Lender only.
     pub fn refuse_restructuring(line: impl Borrow<LineId>, reason: &str) -> Self {
         Self(Request::RefuseRestructuring(v1::RefuseCreditRestructuringRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.borrow().to_string(),
             reason: reason.to_owned(),
         }))
@@ -112,7 +113,7 @@ impl CreditRequest {
 
     fn correct(line: &LineId, kind: CreditCorrection, amount: Option<Money>, reason: &str) -> Self {
         Self(Request::Correct(v1::CorrectCreditRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.to_string(),
             kind: kind.into(),
             amount: amount.map(Into::into),
@@ -132,7 +133,7 @@ impl CreditRequest {
 
     fn set_terms(line: &LineId, ppm: Option<u32>, bill_day: Option<u32>, reason: &str) -> Self {
         Self(Request::SetTerms(v1::SetCreditTermsRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             name: line.to_string(),
             daily_interest_ppm: ppm,
             bill_day,
@@ -151,7 +152,7 @@ impl PurchaseRefund {
     /// Refunds this much of the purchase that a transfer paid, or all that is left.
     pub fn new(purchase: TransferId, amount: Option<Money>) -> Self {
         Self(v1::RefundCreditPurchaseRequest {
-            idempotency_key: new_key(),
+            idempotency_key: invented_key(),
             transfer: transfer_name(purchase),
             amount: amount.map(Into::into),
         })

@@ -21,7 +21,9 @@ pub(crate) async fn pay(call: Call) -> Result<Reply> {
         transaction.check_unpaid()?;
         let amount = Money::minor(charge.amount.unsigned_abs(), Currency::CNY);
         let amount = amount.map_err(|_| ApiError::unreadable("charge"))?;
-        merchant.client.pay(&NewPayment::new(payer, charge_name(charge.id), amount)).await?;
+        // A charge is paid once, so each attempt may have a key of its own.
+        let payment = NewPayment::new(payer, charge_name(charge.id), amount);
+        merchant.client.pay(&payment.with_key(client::new_key())).await?;
     }
     Transaction::read(merchant, charge.id).await?.reply(merchant).await
 }
