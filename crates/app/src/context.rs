@@ -15,6 +15,7 @@ use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use figment::value::Value;
 use ledger::{AccountId, Time};
 use serde::{Deserialize, Serialize};
 
@@ -65,6 +66,9 @@ struct Kept {
     /// Has the same precedence as `endpoint`.
     #[serde(skip_serializing_if = "Option::is_none")]
     api_key: Option<Secret>,
+    /// Whether the key may go to another machine without TLS.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    plaintext: bool,
     /// The CA of the endpoint. Paths are relative to the file.
     #[serde(skip_serializing_if = "Option::is_none")]
     ca: Option<PathBuf>,
@@ -83,14 +87,18 @@ pub struct Target {
     /// The gateway's CA, unless the system trusts it.
     pub ca: Option<PathBuf>,
     pub api_key: Option<Secret>,
+    pub plaintext: bool,
     pub topology: Option<PathBuf>,
 }
 
 impl Target {
     /// Writes a context file that only its owner can read.
     pub fn write(&self, path: &Path) -> Result<(), Failure> {
-        let Self { endpoint, ca, api_key, topology } = self.clone();
-        write(path, &Kept { endpoint: Some(endpoint), api_key, ca, topology, ..Kept::default() })
+        let Self { endpoint, ca, api_key, plaintext, topology } = self.clone();
+        write(
+            path,
+            &Kept { endpoint: Some(endpoint), api_key, plaintext, ca, topology, ..Kept::default() },
+        )
     }
 }
 
@@ -109,14 +117,16 @@ impl Aliases {
         Ok(Self { labels: labels::read(&path), path, kept })
     }
 
-    pub fn settings(&self) -> Vec<(&'static str, String)> {
+    pub fn settings(&self) -> Vec<(&'static str, Value)> {
         let endpoint = self.kept.endpoint.iter().map(|url| ("client.endpoint", url.clone()));
         let secret = self.kept.api_key.iter();
         let api_key = secret.map(|key| ("client.api_key", key.reveal().to_owned()));
         let ca = self.kept.ca.as_deref().map(|file| self.resolve(file));
         let files = [("client.ca", ca), ("cluster.topology", self.topology())].into_iter();
         let files = files.filter_map(|(key, file)| Some((key, file?.display().to_string())));
-        endpoint.chain(api_key).chain(files).collect()
+        let texts =
+            endpoint.chain(api_key).chain(files).map(|(key, text)| (key, Value::from(text)));
+        texts.chain(self.kept.plaintext.then(|| ("client.plaintext", Value::from(true)))).collect()
     }
 
     pub fn topology(&self) -> Option<PathBuf> {

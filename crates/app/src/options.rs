@@ -57,6 +57,9 @@ pub struct Credentials {
     /// API key for a gateway on loopback; for any other, set PAYCORE_API_KEY [default: the client.api_key setting]
     #[arg(long, value_name = "KEY")]
     pub api_key: Option<Secret>,
+    /// Allow the API key to go to another machine without TLS [default: the client.plaintext setting]
+    #[arg(long)]
+    pub plaintext: bool,
     /// Act for this tenant (operators only) [default: the client.tenant setting]
     #[arg(long, value_name = "N")]
     pub tenant: Option<u32>,
@@ -115,7 +118,8 @@ impl Credentials {
         let reason =
             self.reason.iter().map(|text| Flag::new("--reason", "client.reason", text.as_str()));
         let ca = self.ca.iter().map(|file| Flag::new("--ca", "client.ca", file.as_str()));
-        api_key.chain(tenant).chain(reason).chain(ca).collect()
+        let plaintext = self.plaintext.then(|| Flag::new("--plaintext", "client.plaintext", true));
+        api_key.chain(plaintext).chain(tenant).chain(reason).chain(ca).collect()
     }
 }
 

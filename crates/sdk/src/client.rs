@@ -31,6 +31,7 @@ pub struct Client {
     gateways: Arc<Gateways>,
     credentials: Credentials,
     timeout: Duration,
+    allows_plaintext: bool,
     pub(crate) password: PaymentPassword,
     pub(crate) device: Option<Arc<Device>>,
     pub(crate) unanswered: Arc<Unanswered>,
@@ -84,6 +85,7 @@ impl Client {
             gateways: Arc::new(gateways),
             credentials: Credentials::default(),
             timeout: DEADLINE_DEFAULT,
+            allows_plaintext: false,
             password: PaymentPassword::default(),
             device: None,
             unanswered: Arc::default(),
@@ -98,10 +100,23 @@ impl Client {
     /// [`Client::watch_events`] and [`Client::alias`].
     ///
     /// # Errors
-    /// [`Error::Refused`] if the key is malformed.
+    /// [`Error::Refused`] if the key is malformed, or would leave this machine without TLS.
     pub fn with_api_key(mut self, key: &str) -> Result<Self, Error> {
+        if let Some(url) = self.gateways.exposed.as_ref().filter(|_| !self.allows_plaintext) {
+            let why = format!(
+                "{url} would get the key without TLS; use https://, or call `with_plaintext` first"
+            );
+            return Err(Error::of_status(&status::refusal(&Refusal::field("endpoint", why))));
+        }
         self.credentials.set_key(key)?;
         Ok(self)
+    }
+
+    /// Lets [`Client::with_api_key`] send a key to another machine without TLS, as in a network that encrypts by itself.
+    #[must_use]
+    pub const fn with_plaintext(mut self) -> Self {
+        self.allows_plaintext = true;
+        self
     }
 
     /// Acts on behalf of a tenant. An operator key can act for any tenant.

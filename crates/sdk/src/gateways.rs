@@ -3,13 +3,14 @@
 //! A client stays with one gateway until an attempt fails there, and then moves to the next. Gateways are stateless, so a retry
 //! may go to any of them.
 
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use runtime::dns::connector;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::{Channel, Endpoint, Uri};
 
 use crate::connections::Connections;
 use crate::error::Error;
@@ -49,20 +50,22 @@ pub(crate) struct Gateways {
     /// Never empty.
     all: Vec<Gateway>,
     current: AtomicUsize,
+    /// One of their URLs that is [`is_exposed`].
+    pub(crate) exposed: Option<String>,
 }
 
 impl Gateways {
     pub(crate) fn over(channel: Channel) -> Self {
         let (name, connections) = ("the gateway".to_owned(), Connections::uncounted());
         let gateway = Gateway { name, channel, connections, known: Known::default() };
-        Self { all: vec![gateway], current: AtomicUsize::new(0) }
+        Self { all: vec![gateway], current: AtomicUsize::new(0), exposed: None }
     }
 
     /// Connects to each of the comma-separated URLs when it is first used.
     pub(crate) fn lazy(urls: &str, tls: Option<&Tls>) -> Result<Self, Error> {
-        let all =
-            Address::list(urls, tls)?.iter().map(|it| it.gateway(it.connect_lazy())).collect();
-        Ok(Self { all, current: AtomicUsize::new(0) })
+        let addresses = Address::list(urls, tls)?;
+        let all = addresses.iter().map(|it| it.gateway(it.connect_lazy())).collect();
+        Ok(Self { all, current: AtomicUsize::new(0), exposed: first_exposed(&addresses) })
     }
 
     /// Like [`Self::lazy`], but waits until one gateway has accepted a connection, and begins with that one.
@@ -93,7 +96,11 @@ impl Gateways {
         let all = addresses.iter().enumerate().map(|(index, address)| {
             address.gateway(if index == first { open.clone() } else { address.connect_lazy() })
         });
-        Self { all: all.collect(), current: AtomicUsize::new(first) }
+        Self {
+            all: all.collect(),
+            current: AtomicUsize::new(first),
+            exposed: first_exposed(addresses),
+        }
     }
 
     pub(crate) const fn are_several(&self) -> bool {
@@ -188,6 +195,21 @@ impl Address {
         }
         self.endpoint.connect_with_connector_lazy(self.connections.count(connector(CONNECT_MAX)))
     }
+}
+
+fn first_exposed(addresses: &[Address]) -> Option<String> {
+    addresses.iter().map(|it| &it.url).find(|url| is_exposed(url)).cloned()
+}
+
+/// Whether what is sent to a gateway's URL leaves this machine without TLS.
+#[must_use]
+pub fn is_exposed(url: &str) -> bool {
+    let is_local = |host: &str| match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(address) => address.to_canonical().is_loopback() || address.is_unspecified(),
+        Err(_) => host.eq_ignore_ascii_case("localhost"),
+    };
+    let is_safe = |uri: Uri| uri.scheme_str() == Some("https") || uri.host().is_some_and(is_local);
+    !is_unix_socket(url) && !url.parse().is_ok_and(is_safe)
 }
 
 fn is_unix_socket(url: &str) -> bool {

@@ -123,6 +123,7 @@ pub use error::Error;
 pub use events::{
     Delivery, Endpoint, EndpointRequest, EndpointSecret, EndpointState, Event, Retry,
 };
+pub use gateways::is_exposed;
 pub use key::new_key;
 pub use ledger::{
     AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Currency, DayOffset, EventFilter,

@@ -129,6 +129,21 @@ async fn a_dropped_call_is_remembered() {
     assert!(earlier.eq([single.key(), framed[0].key(), framed[1].key()]), "{results:?}");
 }
 
+/// These clients are never called, so they connect nowhere.
+#[tokio::test]
+async fn a_key_leaves_the_machine_only_with_tls() {
+    let lazy = |urls: &str| Client::connect_lazy(urls).unwrap();
+    for urls in
+        ["http://gw.invalid:1", "http://127.0.0.1:1,http://192.0.2.1:1", "http://localhost.invalid"]
+    {
+        assert_eq!(lazy(urls).with_api_key("pk_1").unwrap_err().code(), Some("INVALID_FIELD"));
+        lazy(urls).with_plaintext().with_api_key("pk_1").unwrap();
+    }
+    for urls in ["http://localhost:1", "http://127.0.0.2:1,http://[::1]:1", "https://gw.invalid"] {
+        lazy(urls).with_api_key("pk_1").unwrap();
+    }
+}
+
 #[tokio::test]
 async fn a_rejection_is_final() {
     let no = Rejection::Insufficient { available: 1, requested: 2 };

@@ -36,6 +36,9 @@ pub(crate) struct Access {
     /// PEM file of the authorities to trust [default: the system's]
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
+    /// Allow the API key to go to another machine without TLS
+    #[arg(long)]
+    plaintext: bool,
     /// PEM file with a client certificate, for gateways that require one
     #[arg(long, value_name = "FILE", requires = "key")]
     cert: Option<PathBuf>,
@@ -49,6 +52,8 @@ struct ContextFile {
     endpoint: Option<String>,
     ca: Option<PathBuf>,
     api_key: Option<String>,
+    #[serde(default)]
+    plaintext: bool,
 }
 
 impl ContextFile {
@@ -115,6 +120,9 @@ impl Access {
             let url =
                 if url.contains("://") { url.to_owned() } else { format!("{scheme}://{url}") };
             let mut gateway = self.gateway(url, ca.as_deref())?;
+            if self.plaintext || file.plaintext {
+                gateway.client = gateway.client.with_plaintext();
+            }
             if let Some(key) = &api_key {
                 gateway.client = gateway.client.with_api_key(key)?;
             }

@@ -70,7 +70,7 @@ impl Layers {
     /// files are optional. `context` holds a context file's path and settings.
     pub fn gather(
         file: Option<&Path>,
-        context: Option<(&Path, Vec<(&'static str, String)>)>,
+        context: Option<(&Path, Vec<(&'static str, Value)>)>,
         flags: Vec<Flag>,
     ) -> Result<Self, Problem> {
         let mut figment = Figment::from(named(DEFAULTS, Serialized::defaults(Settings::default())));

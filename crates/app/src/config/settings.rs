@@ -47,6 +47,8 @@ pub struct Client {
     pub timeout_ms: u64,
     /// API key sent to the gateway. `PAYCORE_API_KEY` also sets it.
     pub api_key: Option<Secret>,
+    /// Whether the API key may go to another machine without TLS.
+    pub plaintext: bool,
     /// Tenant to act for (operators only).
     pub tenant: Option<u32>,
     /// Reason to record in the audit log with privileged actions, up to 256 bytes.
@@ -97,6 +99,7 @@ impl Default for Client {
             endpoint: "http://127.0.0.1:7100".to_owned(),
             timeout_ms: TIMEOUT_DEFAULT_MS,
             api_key: None,
+            plaintext: false,
             tenant: None,
             reason: None,
             ca: None,
@@ -126,11 +129,22 @@ impl Client {
         Ok(Some(tls.showing(&read(cert)?, &read(key)?)))
     }
 
+    /// Refuses to send the API key to another machine without TLS, unless `plaintext` allows it.
+    pub fn check_plaintext(&self) -> Result<(), Failure> {
+        let exposed = urls_of(&self.endpoint).find(|url| client::is_exposed(url));
+        let Some(url) = exposed.filter(|_| self.api_key.is_some() && !self.plaintext) else {
+            return Ok(());
+        };
+        Err(Failure::config(format!("client.endpoint: {url} would get the API key without TLS"))
+            .with_hint("use https://, or pass --plaintext if the network encrypts by itself"))
+    }
+
     /// Connects to one of the gateways.
     ///
     /// # Errors
     /// When the endpoint does not answer or needs other TLS settings, a TLS file cannot be read, or the API key is malformed.
     pub async fn connect(&self) -> Result<client::Client, Failure> {
+        self.check_plaintext()?;
         let tls = self.tls()?;
         let connecting = async {
             match tls {
@@ -154,6 +168,7 @@ impl Client {
     /// When the endpoint is not a valid URL, a TLS file cannot be read, or the API key is
     /// malformed.
     pub fn connect_lazy(&self) -> Result<client::Client, Failure> {
+        self.check_plaintext()?;
         self.configure(match self.tls()? {
             None => client::Client::connect_lazy(&self.endpoint)?,
             Some(tls) => client::Client::connect_lazy_tls(&self.endpoint, tls)?,
@@ -162,6 +177,9 @@ impl Client {
 
     fn configure(&self, client: client::Client) -> Result<client::Client, Failure> {
         let mut client = client.with_timeout(self.timeout());
+        if self.plaintext {
+            client = client.with_plaintext();
+        }
         if let Some(key) = &self.api_key {
             client = client.with_api_key(key.reveal())?;
         }
@@ -339,4 +357,18 @@ pub fn check_endpoint(endpoint: &str) -> Result<(), String> {
 fn scheme_of(address: &str) -> Option<String> {
     let uri = address.parse::<http::Uri>().ok().filter(|uri| uri.authority().is_some());
     uri.as_ref().and_then(http::Uri::scheme_str).map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_leaves_the_machine_only_with_tls() {
+        let open = Client { endpoint: "http://gw.invalid:7100".to_owned(), ..Client::default() };
+        open.check_plaintext().unwrap();
+        let with_key = Client { api_key: Some("pk_1".into()), ..open };
+        assert_eq!(with_key.check_plaintext().unwrap_err().exit(), crate::exit::CONFIG);
+        Client { plaintext: true, ..with_key }.check_plaintext().unwrap();
+    }
 }

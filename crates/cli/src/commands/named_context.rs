@@ -64,6 +64,9 @@ struct Add {
     /// API key to store, for a gateway on loopback; for any other, set PAYCORE_API_KEY
     #[arg(long, value_name = "KEY", env = "PAYCORE_API_KEY", hide_env = true)]
     api_key: Option<Secret>,
+    /// Allow the API key to go to another machine without TLS
+    #[arg(long)]
+    plaintext: bool,
     /// Topology file, for `paycore cluster`
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
@@ -105,6 +108,7 @@ impl Add {
             endpoint,
             ca: self.ca.as_deref().map(absolute).transpose()?,
             api_key: self.api_key.clone().filter(|key| !key.reveal().is_empty()),
+            plaintext: self.plaintext,
             topology: self.topology.as_deref().map(absolute).transpose()?,
         })
     }
@@ -141,7 +145,9 @@ impl Listing {
             let setting = |wanted: &str| settings.iter().find(|(key, _)| *key == wanted);
             Entry {
                 is_current: name == current.as_deref().unwrap_or(DEFAULT),
-                endpoint: setting("client.endpoint").map(|(_, url)| url.clone()),
+                endpoint: setting("client.endpoint")
+                    .and_then(|(_, url)| url.as_str())
+                    .map(str::to_owned),
                 has_api_key: setting("client.api_key").is_some(),
                 problem: file.err().map(|failure| failure.to_string()),
                 name,

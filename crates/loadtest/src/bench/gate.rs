@@ -51,6 +51,7 @@ impl GatewayAddress {
             !endpoint.contains(','),
             "a bench measures one gateway; give --cluster one address"
         );
+        settings.check_plaintext()?;
         let uri: Uri = endpoint.parse().context("the endpoint")?;
         let host = uri.host().context("the endpoint names no host")?;
         let is_tls = uri.scheme_str() == Some("https");

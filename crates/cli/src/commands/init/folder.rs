@@ -44,6 +44,7 @@ pub(super) fn write(root: &Path, plan: &Plan, topology: &Topology) -> Result<(),
         endpoint: plan.endpoint(),
         ca: Some(Path::new(CERTS).join("ca.pem")),
         api_key: Some(key.reveal().as_str().into()),
+        plaintext: false,
         topology: Some(TOPOLOGY.into()),
     };
     target.write(&root.join(CONTEXT))?;
