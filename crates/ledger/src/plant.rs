@@ -126,6 +126,9 @@ pub enum Plant {
 }
 
 impl Plant {
+    /// Whether this build has the planted bugs.
+    pub const ARE_BUILT_IN: bool = cfg!(feature = "planted");
+
     /// Its name in `PAYCORE_PLANT`.
     #[must_use]
     pub const fn name(self) -> &'static str {

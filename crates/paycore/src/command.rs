@@ -23,9 +23,10 @@ use cli::commands::{
     treasury, trial_balance, unclaimed, wallet, webhook,
 };
 
-/// The release, and the feature levels that it supports.
+/// The release, the feature levels that it supports, and whether it has the tests' hooks.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
-    format!("{} (feature levels 1 to {})", env!("CARGO_PKG_VERSION"), ledger::LEVEL_MAX)
+    let build = if ledger::Plant::ARE_BUILT_IN { ", test build" } else { "" };
+    format!("{} (feature levels 1 to {}{build})", env!("CARGO_PKG_VERSION"), ledger::LEVEL_MAX)
 });
 
 /// A replicated double-entry ledger with exactly-once payments

@@ -55,7 +55,7 @@ fn ran(command: &mut Command) -> (i32, String, String) {
 fn the_version_names_the_feature_levels() {
     let (version, newest) = (env!("CARGO_PKG_VERSION"), ledger::LEVEL_MAX);
     let (_, out, _) = Shell::new().run("--version");
-    assert_eq!(out, format!("paycore {version} (feature levels 1 to {newest})\n"));
+    assert_eq!(out, format!("paycore {version} (feature levels 1 to {newest}, test build)\n"));
 }
 
 #[test]
