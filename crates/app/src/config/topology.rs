@@ -182,7 +182,8 @@ impl Default for Consensus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Store {
-    /// Checkpoint store. A node can switch between `sled` and `redb` at any restart. `memory` is for tests only.
+    /// Checkpoint store. A node can switch between `sled` and `redb` at any restart. `memory` loses the ledger at a restart, and
+    /// needs every address to be on loopback.
     pub kind: StoreKind,
     /// A node's memory for recent history, filters, caches and queues, whatever its number of shards; at least 64 MiB. Accounts and open orders
     /// come on top.
@@ -408,6 +409,18 @@ impl Topology {
         wrong.extend(self.tls.wrong());
         wrong.extend(banks::wrong(&self.banks));
         wrong.extend(self.charges.wrong());
+        wrong.extend(self.wrong_store());
+        wrong
+    }
+
+    fn wrong_store(&self) -> Vec<String> {
+        let mut wrong = Vec::new();
+        if self.store.kind == StoreKind::Memory && !self.is_on_loopback() {
+            wrong.push(
+                "`store.kind` is `memory`, which loses the ledger at a restart; use `sled` or `redb` unless every address is on loopback"
+                    .to_owned(),
+            );
+        }
         for (key, bytes, min) in [
             ("memory_bytes", self.store.memory_bytes, MEMORY_BYTES_MIN),
             ("checkpoint_log_bytes", self.store.checkpoint_log_bytes, 1),

@@ -208,3 +208,11 @@ fn a_cluster_has_up_to_128_nodes() {
     let wrong = with_zones(3, &" ".repeat(129)).unwrap_err();
     assert_eq!(wrong, "t.toml: `nodes` has 129 entries; list 1 to 128");
 }
+
+#[test]
+fn a_store_in_memory_is_refused_off_loopback() {
+    let text = format!("{GOOD}[store]\nkind = 'memory'\n");
+    read(&text).unwrap();
+    let refusal = read(&text.replace("127.0.0.1:7101", "a.test:7101")).unwrap_err();
+    assert!(refusal.contains("`store.kind` is `memory`"), "{refusal}");
+}
