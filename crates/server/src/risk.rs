@@ -85,7 +85,6 @@ pub(crate) fn engine(spec: &RiskSpec, directory: &Path) -> Result<Arc<dyn RiskEn
         Fallback::Allow => Verdict::AllowByDefault,
         Fallback::Challenge => Verdict::Challenge,
         Fallback::Hold => Verdict::Hold,
-        Fallback::Deny => Verdict::Deny,
     };
     Ok(Arc::new(Engine::new(client, url, Duration::from_millis(spec.timeout_ms), otherwise)))
 }

@@ -5,7 +5,7 @@
 //! [risk]
 //! url = "https://risk.internal/judge"  # gets {"payments":[…]}, returns {"verdicts":["allow"]}
 //! timeout_ms = 200                     # 1 to 5,000
-//! otherwise = "hold"                   # fallback verdict: allow, challenge, deny or hold
+//! otherwise = "hold"                   # fallback verdict: allow, challenge or hold
 //! ```
 
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ const fn short() -> u64 {
     200
 }
 
-/// The verdict on a payment that the risk engine has not judged.
+/// The verdict on a payment that the risk engine has not judged. None is a rejection, which would outlast the outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Fallback {
@@ -31,8 +31,6 @@ pub enum Fallback {
     Challenge,
     /// Hold it for review.
     Hold,
-    /// Reject it.
-    Deny,
 }
 
 const fn hold() -> Fallback {

@@ -131,7 +131,7 @@ fn the_risk_engine_is_asked_over_tls_with_a_private_ca() {
         let engine =
             MockServer::start(Some(&certs), |_, _| Reply::Json(r#"{"verdicts":["allow"]}"#));
         let url = format!("https://{}/judge", engine.address);
-        format!("\n[risk]\nurl = '{url}'\n{CA}\ntimeout_ms = 5000\notherwise = 'deny'\n")
+        format!("\n[risk]\nurl = '{url}'\n{CA}\ntimeout_ms = 5000\n")
     });
     let (payer, payee) = (open(&cluster), open(&cluster));
     let (code, _, error) = cluster.run(&format!("transfer {payer} {payee} 1.00 --currency CNY"));

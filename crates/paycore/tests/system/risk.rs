@@ -20,7 +20,7 @@ use crate::script::{Script, Step};
 use crate::support::Cluster;
 use crate::support::bank::Bank;
 
-static DENYING: support::Shared = support::Shared::new();
+static HOLDING: support::Shared = support::Shared::new();
 
 /// The engine's verdict for an amount. It does not answer for 5.
 fn verdict(payment: &Value) -> Option<&'static str> {
@@ -109,7 +109,7 @@ fn a_default_allow_is_still_recorded_after_a_restart() {
 
 #[test]
 fn payments_are_judged_before_they_are_made() {
-    let cluster = DENYING.get(|| cluster("deny"));
+    let cluster = HOLDING.get(|| cluster("hold"));
     let Bank { client, runtime, .. } = Bank::open(&cluster.endpoint);
     let yuan = |fen| Money::minor(fen, Currency::CNY).unwrap();
     let open = |request| runtime.block_on(client.send(&request)).unwrap().account.unwrap();
@@ -127,18 +127,18 @@ fn payments_are_judged_before_they_are_made() {
     assert_eq!(code(&client, &pay(3)).as_deref(), Some("RISK_DENIED"));
     let soon = client.clone().with_timeout(std::time::Duration::from_secs(10));
     assert_eq!(code(&soon, &pay(4)).as_deref(), Some("RISK_HELD"));
-    assert_eq!(code(&client, &pay(5)).as_deref(), Some("RISK_DENIED"), "nothing was said");
+    assert_eq!(code(&soon, &pay(5)).as_deref(), Some("RISK_HELD"), "nothing was said");
     let posted = runtime.block_on(client.account(wang, client::Freshness::default()));
     assert_eq!(posted.unwrap().posted, 3);
     let (_, events, _) = cluster.run(&format!("event list {lin}"));
-    for waited in ["risk.challenged requests/", "risk.held requests/"] {
-        assert_eq!(events.matches(waited).count(), 1, "{events}");
+    for (waited, count) in [("risk.challenged requests/", 1), ("risk.held requests/", 2)] {
+        assert_eq!(events.matches(waited).count(), count, "{events}");
     }
 }
 
 #[test]
 fn consent_to_a_service_is_judged() {
-    let cluster = DENYING.get(|| cluster("deny"));
+    let cluster = HOLDING.get(|| cluster("hold"));
     for command in [
         "account open --currency CNY --alias acc_shop",
         "account open --currency CNY --alias acc_lin --opening 1.00",
@@ -159,7 +159,7 @@ fn consent_to_a_service_is_judged() {
 
 #[test]
 fn only_an_enrolled_device_looks_like_a_signature() {
-    let cluster = DENYING.get(|| cluster("deny"));
+    let cluster = HOLDING.get(|| cluster("hold"));
     let (mut script, mut phone) = (Script::new(&cluster.http), Phone::new());
     script.set("$public", &phone.public_key());
     let steps = r#"
@@ -186,7 +186,7 @@ given $phone/name = $me/device-keys {"password": "834159", "public_key": "$publi
 
 #[test]
 fn a_mandate_for_bills_is_judged() {
-    let cluster = DENYING.get(|| cluster("deny"));
+    let cluster = HOLDING.get(|| cluster("hold"));
     let mut script = Script::new(&cluster.http);
     script.step(r#"$me = accounts {"currency_code": "CNY"}"#).unwrap();
     let mandate = r#"{"password": "834159", "scope": "bills", "payee": "$me/bill-links/link_0000000000000001", "payment_max": ¥5}"#;
@@ -195,7 +195,7 @@ fn a_mandate_for_bills_is_judged() {
 
 #[test]
 fn credit_is_judged_when_it_is_spent_or_repaid_from_a_card() {
-    let cluster = cluster("deny");
+    let cluster = cluster("hold");
     cluster.json("account open --currency CNY --opening 1.00 --alias me");
     cluster.json("account open --currency CNY --alias shop");
     cluster.json("credit open me --limit 1000 --decision app-1");

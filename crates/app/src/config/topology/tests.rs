@@ -216,3 +216,13 @@ fn a_store_in_memory_is_refused_off_loopback() {
     let refusal = read(&text.replace("127.0.0.1:7101", "a.test:7101")).unwrap_err();
     assert!(refusal.contains("`store.kind` is `memory`"), "{refusal}");
 }
+
+#[test]
+fn an_outage_of_the_risk_engine_cannot_reject_a_key() {
+    let with = |verdict: &str| {
+        read(&format!("{GOOD}[risk]\nurl = 'https://risk.test'\notherwise = '{verdict}'\n"))
+    };
+    with("hold").unwrap();
+    let refusal = with("deny").unwrap_err();
+    assert!(refusal.contains("deny") && refusal.contains("hold"), "{refusal}");
+}
