@@ -70,7 +70,18 @@ spec:
           containers:
             - name: prune
               {{- include "paycore.backupContainer" . | nindent 14 }}
-              args: [cluster, prune-backups, {{ quote $backup.location }}, --keep, {{ quote $backup.keep }}]
+              args:
+                - cluster
+                - prune-backups
+                - {{ quote $backup.location }}
+                - --keep
+                - {{ quote $backup.keep }}
+                {{- if $backup.encryptTo }}
+                - --identity=/run/paycore/backup/identity
+                {{- end }}
+              volumeMounts:
+                - {name: identity, mountPath: /run/paycore/backup, readOnly: true}
+                - {name: tmp, mountPath: /tmp}
           # Nothing is deleted unless the check has passed.
           initContainers:
           {{- else }}

@@ -428,7 +428,8 @@ enum Command {
     },
     /// Delete the old part of a continuous backup
     ///
-    /// Safe to run while the backup is being written. The newest base is always kept.
+    /// Safe to run while the backup is being written. The newest base is always kept, and nothing is deleted until the oldest
+    /// base that stays has been restored in $TMPDIR.
     #[command(after_help = "Example:\n  paycore cluster prune-backups /backup/live --keep 720h")]
     PruneBackups {
         /// Directory of the continuous backup, or s3://BUCKET/PREFIX
@@ -437,6 +438,9 @@ enum Command {
         /// How far back from its end the backup must still restore
         #[arg(long, value_name = "TIME", value_parser = duration)]
         keep: Duration,
+        /// File with the age private key of an encrypted backup
+        #[arg(long, value_name = "FILE")]
+        identity: Option<PathBuf>,
         /// Count what would be deleted, and change nothing
         #[arg(long)]
         dry_run: bool,
@@ -585,8 +589,8 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
             offline::check(dir, point, *restore, archive.as_deref(), invocation)
         }
         Command::ListBackups { dir } => stores::list(dir, invocation),
-        Command::PruneBackups { dir, keep, dry_run } => {
-            stores::prune(dir, *keep, *dry_run, invocation)
+        Command::PruneBackups { dir, keep, identity, dry_run } => {
+            stores::prune(dir, *keep, identity.as_deref(), *dry_run, invocation)
         }
         Command::Restore { dir, topology, node, data, birth, point, drill } => {
             let topology = load(topology.as_ref(), invocation)?;

@@ -13,7 +13,7 @@
 //!
 //! - **Invariant:** an object's content never changes. A writer that is killed at any point leaves a usable store.
 //! - **Invariant:** a base is listed only after its files, and enough log to make its checkpoints agree, are stored.
-//! - **Invariant:** customers' data is only in files and in the segments' payloads. So all but a restore work without the private key.
+//! - **Invariant:** customers' data is only in files and in the segments' payloads. So writing and listing work without the private key.
 
 mod catalog;
 mod download;

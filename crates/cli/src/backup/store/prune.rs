@@ -2,6 +2,7 @@
 //! beside the writer, and can be interrupted.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use app::exit::Failure;
 use serde::Serialize;
@@ -18,8 +19,14 @@ pub(crate) struct Pruned {
 }
 
 impl Store {
-    /// Keeps the newest whole base that reaches back to `keep_from_ms`, and all after it.
-    pub(crate) fn prune(&self, keep_from_ms: u64, is_dry_run: bool) -> Result<Pruned, Failure> {
+    /// Keeps the newest whole base that reaches back to `keep_from_ms`, and all after it. `identity` is the file with an
+    /// encrypted store's private key.
+    pub(crate) fn prune(
+        &self,
+        keep_from_ms: u64,
+        identity: Option<&Path>,
+        is_dry_run: bool,
+    ) -> Result<Pruned, Failure> {
         let mut old = self.base_numbers()?;
         let Some(newest) = old.last().copied() else { return Ok(Pruned::default()) };
         let inventory = self.inventory()?;
@@ -51,6 +58,9 @@ impl Store {
         let pruned =
             Pruned { bases: old.len(), objects: unused.len().saturating_add(old.len()), bytes };
         if !is_dry_run {
+            if !old.is_empty() {
+                self.verify_base(oldest, identity)?;
+            }
             // The bases go first, so that none is ever listed without its files.
             self.objects.delete(old.into_iter().map(base_name).collect()).map_err(failure)?;
             self.objects
@@ -58,5 +68,16 @@ impl Store {
                 .map_err(failure)?;
         }
         Ok(pruned)
+    }
+
+    /// Restores a base's earliest time. If that works, no older base restores a later time that this one cannot, because
+    /// both need the same log.
+    fn verify_base(&self, number: u64, identity: Option<&Path>) -> Result<(), Failure> {
+        let (keys, from_ms) = (self.identities(identity)?, self.base(number)?.from_ms);
+        let work = crate::backup::work_in(&std::env::temp_dir())?;
+        let extracted = self.extract(Some(from_ms), &keys, work.path());
+        extracted.map(drop).map_err(|why| {
+            why.with_hint("nothing was deleted, since the oldest base that would stay was not restored; a longer --keep passes over it")
+        })
     }
 }

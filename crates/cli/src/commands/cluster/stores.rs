@@ -102,6 +102,7 @@ impl Show for Deleted {
 pub(super) fn prune(
     path: &Path,
     keep: Duration,
+    identity: Option<&Path>,
     dry_run: bool,
     invocation: &Invocation,
 ) -> Result<(), Failure> {
@@ -109,5 +110,7 @@ pub(super) fn prune(
     // Counted from the store's end and not from now, so that a backup that has stopped is not pruned away.
     let end = Duration::from_millis(store.newest()?.1.map_or(0, |last| last.at_ms));
     let keep_from_ms = u64::try_from(end.saturating_sub(keep).as_millis()).unwrap_or(0);
-    invocation.screen.show(&Deleted { dry_run, pruned: store.prune(keep_from_ms, dry_run)? })
+    invocation
+        .screen
+        .show(&Deleted { dry_run, pruned: store.prune(keep_from_ms, identity, dry_run)? })
 }

@@ -77,9 +77,15 @@ fn damage_to_the_newest_base_leaves_earlier_times_and_stops_a_prune() {
     let newest =
         |folder: &str| files(&old.home.path().join("store").join(folder)).pop_last().unwrap().0;
 
-    std::fs::write(newest("files"), "short").unwrap();
-    let (code, _, err) = old.run("cluster prune-backups store --keep 1ms");
-    assert!(code == 3 && err.contains("nothing was deleted"), "{err}");
+    // The base must be older than the time to keep, or the one before it stays anyway.
+    old.json("account open --currency CNY");
+    old.json(BACK_UP);
+    let len = std::fs::read(newest("files")).unwrap().len();
+    for content in [vec![7; len], b"short".to_vec()] {
+        std::fs::write(newest("files"), content).unwrap();
+        let (code, _, err) = old.run("cluster prune-backups store --keep 1ms");
+        assert!(code != 0 && err.contains("nothing was deleted"), "{code}: {err}");
+    }
     assert!(old.json("cluster list-backups store")["bases"][1]["lacks"].is_string());
     for folder in ["log", "bases"] {
         std::fs::write(newest(folder), "short").unwrap();
