@@ -10,6 +10,8 @@ data:
     name = "kubernetes"
     # Fixed when the cluster is created. It is the most groups that the cluster can have.
     shards = 16
+    # Business days end at midnight at this offset from UTC. It cannot change after the first start.
+    day_offset = "+08:00"
     # Read only at the first start. Later, use `paycore cluster scale`.
     groups = 1
 

@@ -45,6 +45,9 @@ pub use plan::Plan;
 /// # Errors
 /// If the node cannot start, or has to stop.
 pub fn serve(plan: Plan, supervisor: Supervisor, asked: StopSignal<'_>) -> Result<(), Failure> {
+    if !plan.joins && !consensus::has_roster(&plan.data) {
+        plan.topology.check_new()?;
+    }
     let span = tracing::info_span!("node", node = plan.id);
     let workers = Workers::start(plan.threads)
         .map_err(|why| Failure::io("cannot start a worker thread; lower --threads", &why))?;

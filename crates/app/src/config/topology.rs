@@ -77,8 +77,8 @@ pub struct Topology {
     #[serde(default = "default_spread_delay_s")]
     #[schema(default = default_spread_delay_s)]
     spread_leaders_after_s: u32,
-    /// Offset from UTC at which business days end, from `-12:00` to `+14:00`; `+08:00` if unset. It cannot change after
-    /// the cluster is created.
+    /// Offset from UTC at which business days end, from `-12:00` to `+14:00`; it cannot change after the cluster is
+    /// created. A new cluster must set it, unless every address is on loopback. Otherwise it is `+08:00` if unset.
     #[serde(default)]
     day_offset: Option<String>,
     /// The nodes, which store the ledger. A cluster has 1 to 128.
@@ -132,8 +132,8 @@ pub struct NodeSpec {
     pub id: u64,
     /// Address that other nodes and gateways connect to, as `host:port`.
     pub grpc: String,
-    /// Address for `/livez`, `/readyz` and `/metrics`, as `host:port`; disabled if unset. It is read-only and has no
-    /// TLS or authentication, so keep it on loopback or a monitoring network.
+    /// Address for `/livez`, `/readyz` and `/metrics`, as `host:port`; disabled if unset. Whoever reaches it can read the
+    /// metrics, without TLS or authentication.
     #[serde(default)]
     pub admin: Option<String>,
     /// The data centre or rack that it can fail with. No zone gets a majority of a group's replicas. A node without one
@@ -347,11 +347,7 @@ impl Topology {
         let gateways = gateways
             .flat_map(|gateway| [Some(gateway.grpc.as_str()), gateway.http.as_deref()])
             .flatten();
-        nodes.chain(gateways).all(|address| {
-            let host = address.rsplit_once(':').map_or(address, |(host, _port)| host);
-            let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
-            ip.map_or(host == "localhost", |ip| ip.is_loopback())
-        })
+        nodes.chain(gateways).all(is_loopback)
     }
 
     /// How many replicas each shard of a new cluster gets.
@@ -370,6 +366,20 @@ impl Topology {
     /// How many nodes can fail while every group keeps a majority.
     pub fn spare_nodes(&self) -> usize {
         self.replication().saturating_sub(1) / 2
+    }
+
+    /// Refuses what a new cluster must not begin with, although an existing one may go on with it.
+    pub fn check_new(&self) -> Result<(), Failure> {
+        if self.day_offset.is_none() && !self.is_on_loopback() {
+            return Err(Failure::config("`day_offset` is not set, and cannot change once the cluster exists")
+                .with_hint("write the offset from UTC at which business days end at the top of the topology, such as day_offset = \"+08:00\""));
+        }
+        let Some(zone) = self.zone_with_half() else { return Ok(()) };
+        let replicas = self.replication();
+        Err(Failure::config(format!(
+            "zone {zone} may hold half of a group's {replicas} replicas, so its loss would stop payments"
+        ))
+        .with_hint("use an odd number of replicas, on nodes in at least three zones"))
     }
 
     /// Returns all validation errors.
@@ -466,10 +476,10 @@ impl Topology {
             }
         }
         let mut taken = BTreeSet::new();
-        for (whose, address) in self.addresses() {
+        for (whose, address, machine) in self.addresses() {
             if !is_address(address) {
                 wrong.push(format!("{whose} is `{address}`; write it as host:port"));
-            } else if !taken.insert(address) {
+            } else if !taken.insert((address, machine)) {
                 wrong.push(format!(
                     "{whose} is `{address}`, which is used twice; choose another port"
                 ));
@@ -478,20 +488,30 @@ impl Topology {
         wrong
     }
 
-    /// Every listen address, with a label for error messages.
-    fn addresses(&self) -> impl Iterator<Item = (String, &str)> {
+    /// Every listen address, with a label for error messages. One on loopback comes with its process's host, unless that is
+    /// loopback too, because each machine has a loopback of its own.
+    fn addresses(&self) -> impl Iterator<Item = (String, &str, Option<&str>)> {
         let nodes = self.nodes.iter().flat_map(|node| {
             let of = |listener: &str| format!("node {}'s `{listener}`", node.id);
             let admin = node.admin.as_deref().map(|admin| (of("admin"), admin));
-            [(of("grpc"), node.grpc.as_str())].into_iter().chain(admin)
+            [(of("grpc"), node.grpc.as_str())]
+                .into_iter()
+                .chain(admin)
+                .map(move |(whose, address)| (whose, address, node.grpc.as_str()))
         });
         let gateways = self.gateways.iter().zip(1_usize..).flat_map(|(gateway, number)| {
             let of = |listener: &str| format!("gateway {number}'s `{listener}`");
             let http = gateway.http.as_deref().map(|http| (of("http"), http));
             let admin = gateway.admin.as_deref().map(|admin| (of("admin"), admin));
-            [(of("grpc"), gateway.grpc.as_str())].into_iter().chain(http).chain(admin)
+            [(of("grpc"), gateway.grpc.as_str())]
+                .into_iter()
+                .chain(http)
+                .chain(admin)
+                .map(move |(whose, address)| (whose, address, gateway.grpc.as_str()))
         });
-        nodes.chain(gateways)
+        nodes.chain(gateways).map(|(whose, address, grpc)| {
+            (whose, address, (is_loopback(address) && !is_loopback(grpc)).then(|| host_of(grpc)))
+        })
     }
 }
 
@@ -517,6 +537,16 @@ impl Consensus {
             )
         })
     }
+}
+
+fn host_of(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _port)| host)
+}
+
+fn is_loopback(address: &str) -> bool {
+    let host = host_of(address);
+    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
+    ip.map_or(host == "localhost", |ip| ip.is_loopback())
 }
 
 /// Whether a text reads `host:port`.

@@ -30,7 +30,9 @@ pub(super) const LOCAL: &str = "local";
 /// Writes the topology, a CA and certificates, the secrets, the operator's API key and a folder for each host, and adds a
 /// context for the CLI. It starts nothing, overwrites nothing, and prints the next commands.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  paycore init 10.0.0.1 10.0.0.2 10.0.0.3 --name prod")]
+#[command(
+    after_help = "Example:\n  paycore init 10.0.0.1 10.0.0.2 10.0.0.3 --name prod --day-offset +08:00"
+)]
 pub struct Args {
     /// Host name or IP address of each node. Write HOST=ZONE to name its data centre or rack
     #[arg(value_name = "HOST", required_unless_present = "local", value_parser = NodeHost::parse)]
@@ -64,9 +66,14 @@ pub struct Args {
     /// Archive history that is older than 90 days in s3://BUCKET/PREFIX, or in a folder that all nodes share
     #[arg(long, value_name = "LOCATION")]
     archive: Option<String>,
-    /// Offset from UTC at which business days end, such as -05:00. It can never be changed
-    #[arg(long, value_name = "OFFSET", default_value_t, allow_hyphen_values = true)]
-    day_offset: ledger::DayOffset,
+    /// Offset from UTC at which business days end, such as -05:00. It can never be changed, so it is required, except that
+    /// +08:00 is the default with --local and on a machine in that time zone
+    #[arg(long, value_name = "OFFSET", allow_hyphen_values = true)]
+    day_offset: Option<ledger::DayOffset>,
+    /// Serve the probes and metrics at each host's address, for a Prometheus on another machine. They have no authentication
+    /// [default: on loopback]
+    #[arg(long)]
+    open_admin: bool,
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
@@ -74,6 +81,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let text = plan.topology();
     let topology = Topology::read(Path::new("the new topology"), &text)
         .map_err(|wrong| Failure::usage(Failure::of_problems(&wrong).message()))?;
+    check_choices(args, &topology)?;
     let out = args.out.clone().unwrap_or_else(|| PathBuf::from(&plan.name));
     let (parent, destination) = locate(&out)?;
     let contexts = Contexts::of_user()?;
@@ -100,22 +108,34 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     if topology.spare_nodes() == 0 {
         invocation.screen.warn(format_args!("with fewer than 3 replicas, no node may fail"));
     }
-    let zones: BTreeSet<_> = topology.nodes.iter().map(|node| node.zone.as_ref()).collect();
-    if zones.len() == 2 && !zones.contains(&None) {
-        invocation.screen.warn(format_args!(
-            "with two zones, the loss of either stops payments; add a node in a third, and use an odd number of replicas"
-        ));
-    }
-    let gateway_zones = BTreeSet::from_iter(topology.gateways.iter().map(|it| it.zone.as_ref()));
-    if zones.len() > 1 && gateway_zones.len() == 1 && !gateway_zones.contains(&None) {
-        invocation.screen.warn(format_args!(
-            "all gateways are in one zone, and its loss stops payments; name others with --gateways"
-        ));
-    }
     if std::env::var_os("PAYCORE_API_KEY").is_some_and(|key| !key.is_empty()) {
         invocation.screen.warn(format_args!("PAYCORE_API_KEY overrides the new key; unset it"));
     }
     Ok(())
+}
+
+/// Refuses a layout that the loss of one zone would stop, and a business day that nobody chose.
+fn check_choices(args: &Args, topology: &Topology) -> Result<(), Failure> {
+    topology.check_new()?;
+    let zones = BTreeSet::from_iter(topology.nodes.iter().map(|it| it.zone.as_ref()));
+    let gateway_zones = BTreeSet::from_iter(topology.gateways.iter().map(|it| it.zone.as_ref()));
+    if let [Some(zone)] = Vec::from_iter(gateway_zones).as_slice()
+        && zones.len() > 1
+    {
+        return Err(Failure::usage(format!(
+            "--gateways: all are in zone {zone}, so its loss would stop payments"
+        ))
+        .with_hint("add one in another zone"));
+    }
+    let here = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::system());
+    let (here, usual) = (here.strftime("%:z").to_string(), ledger::DayOffset::DEFAULT.to_string());
+    if args.day_offset.is_some() || args.local || here == usual {
+        return Ok(());
+    }
+    Err(Failure::usage(
+        "--day-offset is missing; it says when business days end, and can never be changed",
+    )
+    .with_hint(format!("pass --day-offset {usual} for China; this machine is at {here}")))
 }
 
 /// The absolute paths of a new folder's parent and of the folder.

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::cli::Shell;
+use crate::support::BINARY;
 
 /// The content of every file below a folder, by its relative path.
 pub(crate) fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
@@ -50,8 +51,10 @@ fn install(shell: &Shell, folder: &str) -> Option<i32> {
 #[test]
 fn each_host_gets_only_its_own_secrets() {
     let shell = Shell::new();
-    let out =
-        succeeds(&shell, "init a.test=x B.test=y fd00::3=z --gateways g.test,a.test --shards 64");
+    let out = succeeds(
+        &shell,
+        "init a.test=x B.test=y fd00::3=z --gateways g.test,a.test --shards 64 --day-offset +08:00",
+    );
     assert!(out.contains("to 64 groups on 128 nodes") && !out.contains("pk_"), "{out}");
     assert!(out.contains("enable --now paycore-node@1 paycore-gateway'"), "{out}");
     let names = |host: &str| {
@@ -77,6 +80,7 @@ fn each_host_gets_only_its_own_secrets() {
         assert!(topology.contains(text), "{text}: {topology}");
     }
     assert!(!topology.contains("private"), "{topology}");
+    assert_eq!(topology.matches("admin = \"127.0.0.1:740").count(), 5, "{topology}");
     let settings = succeeds(&shell, "config show");
     assert!(settings.contains("https://g.test:7100,https://a.test:7100"), "{settings}");
     fails(&shell, "local start prod", (64, "outside loopback"));
@@ -86,7 +90,10 @@ fn each_host_gets_only_its_own_secrets() {
 fn three_centres_get_the_shipped_layout() {
     let shell = Shell::new();
     let hosts = "e1=east e2=east w1=west w2=west r1=remote";
-    succeeds(&shell, &format!("init {hosts} --replicas 5 --leader-zones east,west"));
+    succeeds(
+        &shell,
+        &format!("init {hosts} --replicas 5 --leader-zones east,west --day-offset +08:00"),
+    );
     let layout = |file: &std::path::Path| {
         let text = fs::read_to_string(file).unwrap();
         let keys = ["[[", "zone =", "leader_zones =", "replicas ="];
@@ -95,6 +102,25 @@ fn three_centres_get_the_shipped_layout() {
     };
     let shipped = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster-config/three-centres.toml");
     assert_eq!(layout(&shell.path("prod/cluster.toml")), layout(shipped.as_ref()));
+}
+
+#[test]
+fn the_business_day_is_chosen_unless_the_machine_is_in_the_default_zone() {
+    let shell = Shell::new();
+    let init = |zone: &str| {
+        let mut init = launcher::isolated_command(Path::new(BINARY), &shell.path(""));
+        init.args(["init", "a=x", "b=y", "c=z", "--leader-zones", "x"]).env("TZ", zone);
+        init.output().unwrap()
+    };
+    let refusal = String::from_utf8(init("EST5").stderr).unwrap();
+    assert!(refusal.contains("--day-offset") && refusal.contains("-05:00"), "{refusal}");
+    assert!(init("CST-8").status.success());
+    let topology = fs::read_to_string(shell.path("prod/cluster.toml")).unwrap();
+    assert_eq!(topology.matches("[[gateways]]").count(), 2, "one is outside the leader zone");
+
+    shell.file("prod/cluster.toml", &topology.replace("day_offset =", "# day_offset ="));
+    let node = "node --id 1 --data n1 --topology prod/cluster.toml";
+    fails(&shell, node, (78, "`day_offset` is not set"));
 }
 
 #[test]
@@ -117,6 +143,8 @@ fn a_refused_init_changes_nothing() {
         ("10.0.0.256", (64, "host name")),
         ("0.0.0.0", (64, "other hosts dial")),
         ("a.test=x b.test=x c.test=y", (64, "too few zones")),
+        ("a=x b=x c=y d=y --replicas 4", (78, "zone x may hold half")),
+        ("a=x b=y c=z --gateways g=x", (64, "all are in zone x")),
         ("a=x b=y c=z --leader-zones w", (64, "no node's zone; use one of x, y, z")),
         ("a=x b=y c=z --gateways g=w", (64, "gateway 1's `zone` is \"w\"")),
     ] {
@@ -128,7 +156,7 @@ fn a_refused_init_changes_nothing() {
 #[test]
 fn a_hosts_script_installs_its_files_and_overwrites_none() {
     let shell = Shell::new();
-    succeeds(&shell, "init a.test");
+    succeeds(&shell, "init a.test --day-offset +08:00");
     let install = || install(&shell, "prod/hosts/a.test");
     assert_eq!((install(), install()), (Some(0), Some(0)));
     let mut expected = files(&shell.path("prod/hosts/a.test"));
@@ -145,7 +173,7 @@ fn a_hosts_script_installs_its_files_and_overwrites_none() {
 #[test]
 fn a_hosts_script_installs_the_newest_certificate_and_keys() {
     let shell = Shell::new();
-    succeeds(&shell, "init a.test");
+    succeeds(&shell, "init a.test --day-offset +08:00");
     let read = |file: &str| fs::read_to_string(shell.path(file)).unwrap();
     let copy = |to: &str| {
         let mut cp = Command::new("cp");

@@ -86,7 +86,9 @@ fn serve_names(mode: Mode) -> Arc<Mutex<Mode>> {
 
 /// Starts two nodes, which need each other for a majority, and a gateway.
 fn start(shell: &Shell, gateway: &str) -> [Process; 3] {
-    let (code, _, err) = shell.run(&format!("init a.test b.test --gateways {gateway} --shards 1"));
+    let (code, _, err) = shell.run(&format!(
+        "init a.test b.test --gateways {gateway} --shards 1 --day-offset +08:00 --open-admin"
+    ));
     assert_eq!(code, 0, "{err}");
     let servers = [
         ("a.log", "node --id 1 --data a"),

@@ -32,6 +32,14 @@ impl Topology {
         is_unknown.then(|| format!("{zone:?}, which is no node's zone; use one of {known}"))
     }
 
+    /// A zone that may hold half of a group's replicas, so that its loss leaves no majority.
+    pub(super) fn zone_with_half(&self) -> Option<String> {
+        let (replicas, zones) = (self.replication(), self.zones());
+        let has_half =
+            |zone: &&String| zones.values().filter(|it| it == zone).count() >= replicas / 2;
+        zones.values().filter(|_| replicas.is_multiple_of(2)).find(has_half).cloned()
+    }
+
     pub(super) fn wrong_leader_zones(&self) -> Vec<String> {
         let (mut wrong, mut seen) = (Vec::new(), BTreeSet::new());
         for zone in &self.leader_zones {

@@ -18,6 +18,8 @@ const GATEWAYS_IN_LEADER_ZONE: usize = 2;
 const HTTP_ABOVE: u16 = 100;
 const ADMIN_ABOVE: u16 = 300;
 
+const LOOPBACK: &str = "127.0.0.1";
+
 /// As in DNS.
 const HOST_BYTES_MAX: usize = 253;
 const LABEL_BYTES_MAX: usize = 63;
@@ -76,6 +78,11 @@ impl Process {
         format!("{}:{}", bracketed(&self.host), self.port.saturating_add(above))
     }
 
+    fn admin(&self, is_open: bool) -> String {
+        let host = if is_open { bracketed(&self.host) } else { LOOPBACK.to_owned() };
+        format!("{host}:{}", self.port.saturating_add(ADMIN_ABOVE))
+    }
+
     fn zone_line(&self) -> String {
         let zone = self.zone.as_deref().map(toml::Value::from);
         zone.map(|zone| format!("zone = {zone}\n")).unwrap_or_default()
@@ -99,11 +106,12 @@ pub(super) struct Plan {
     gateways: Vec<Process>,
     archive: Option<String>,
     day_offset: ledger::DayOffset,
+    is_admin_open: bool,
 }
 
 impl Plan {
     pub(super) fn new(args: &Args) -> Result<Self, Failure> {
-        let loopback = NodeHost { host: "127.0.0.1".to_owned(), zone: None };
+        let loopback = NodeHost { host: LOOPBACK.to_owned(), zone: None };
         let nodes = if args.local { vec![loopback; DEFAULT_COUNT] } else { args.nodes.clone() };
         let mut gateways = args.gateways.clone();
         check_distinct("nodes", args.nodes.iter().map(|node| &node.host))?;
@@ -141,7 +149,8 @@ impl Plan {
             nodes,
             gateways,
             archive,
-            day_offset: args.day_offset,
+            day_offset: args.day_offset.unwrap_or_default(),
+            is_admin_open: args.open_admin,
         })
     }
 
@@ -178,13 +187,13 @@ impl Plan {
         let Self { shards, replicas, day_offset, .. } = self;
         let name = toml::Value::from(self.name.as_str());
         let nodes = self.nodes.iter().map(|node| {
-            let (id, grpc, admin) = (node.number, node.address(0), node.address(ADMIN_ABOVE));
+            let (id, grpc, admin) = (node.number, node.address(0), node.admin(self.is_admin_open));
             let zone = node.zone_line();
             format!("[[nodes]]\nid = {id}\ngrpc = \"{grpc}\"\nadmin = \"{admin}\"\n{zone}\n")
         });
         let gateways = self.gateways.iter().map(|gateway| {
-            let [grpc, http, admin] = [0, HTTP_ABOVE, ADMIN_ABOVE].map(|by| gateway.address(by));
-            let zone = gateway.zone_line();
+            let [grpc, http] = [0, HTTP_ABOVE].map(|by| gateway.address(by));
+            let (admin, zone) = (gateway.admin(self.is_admin_open), gateway.zone_line());
             format!(
                 "[[gateways]]\ngrpc = \"{grpc}\"\nhttp = \"{http}\"\nadmin = \"{admin}\"\n{zone}\n"
             )
@@ -205,7 +214,7 @@ impl Plan {
             }
         };
         format!(
-            r#"# The same file is on every host. The `admin` ports have no TLS and no authentication: firewall them.
+            r#"# The same file is on every host. An `admin` port shows the metrics to whoever reaches it.
 name = {name}
 # Fixed for the life of the cluster. It is the most groups that the cluster can have.
 shards = {shards}
@@ -246,6 +255,10 @@ fn default_gateways(nodes: &[NodeHost], args: &Args) -> Vec<NodeHost> {
     if gateways.is_empty() {
         gateways.extend(nodes.iter().take(if args.local { 1 } else { DEFAULT_COUNT }).cloned());
     }
+    // Payments must survive the loss of a zone.
+    let is_only = |zone: &Option<String>| gateways.iter().all(|it| it.zone == *zone);
+    let only = gateways.first().map(|it| it.zone.clone()).filter(|it| it.is_some() && is_only(it));
+    gateways.extend(only.and_then(|only| nodes.iter().find(|node| node.zone != only)).cloned());
     gateways
 }
 

@@ -20,6 +20,7 @@ pub(super) struct Report {
     shards: u16,
     replicas: usize,
     leader_zones: Vec<String>,
+    day_offset: String,
     /// The most nodes that can each hold a replica of a shard.
     nodes_max: usize,
     endpoint: String,
@@ -52,6 +53,7 @@ impl Report {
             shards,
             replicas: topology.replication(),
             leader_zones: topology.leader_zones.clone(),
+            day_offset: topology.day_offset().to_string(),
             nodes_max: usize::from(shards).saturating_mul(topology.replication()).min(NODES_MAX),
             endpoint,
             http,
@@ -99,6 +101,7 @@ impl Show for Report {
             format!(
                 "  Growth    to {shards} groups on {nodes_max} nodes; a group uses up to one core of each of its nodes"
             ),
+            format!("  Days      end at midnight {}", self.day_offset),
             format!("  Context   {name}{current}; its {CONTEXT} has the operator's API key\n"),
         ];
         if !self.leader_zones.is_empty() {

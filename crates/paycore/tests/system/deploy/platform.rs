@@ -18,7 +18,9 @@ static INIT: LazyLock<BTreeMap<String, Vec<u8>>> = LazyLock::new(|| {
     let words = script.lines().find_map(|line| line.strip_prefix("paycore init ")).unwrap();
     let mut shell = Command::new("bash");
     shell.env_clear().env("HOME", home.path()).current_dir(home.path());
-    let output = shell.args(["-c", &format!("'{BINARY}' init {words}")]).output().unwrap();
+    // The hosts share one loopback here.
+    let output =
+        shell.args(["-c", &format!("'{BINARY}' init {words} --open-admin")]).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     crate::init::files(&home.path().join("prod"))
 });
