@@ -81,7 +81,7 @@ spec:
                 {{- end }}
               volumeMounts:
                 - {name: identity, mountPath: /run/paycore/backup, readOnly: true}
-                - {name: tmp, mountPath: /tmp}
+                - {name: replay, mountPath: /tmp}
           # Nothing is deleted unless the check has passed.
           initContainers:
           {{- else }}
