@@ -18,12 +18,12 @@ use http::HeaderMap;
 use object_store::aws::AmazonS3;
 use object_store::list::{PaginatedListOptions, PaginatedListStore as _};
 use object_store::path::Path as Key;
-use object_store::{ObjectStore as _, RetryConfig};
+use object_store::{GetOptions, ObjectStore as _, RetryConfig};
 
 use crate::driver::Driver;
 use retry::Patience;
 use settings::Settings;
-use transport::Connector;
+use transport::{Connector, Expiry};
 
 /// S3's limit for one request.
 const DELETED_AT_ONCE: usize = 1_000;
@@ -96,6 +96,14 @@ impl Bucket {
             if options.page_token.is_none() {
                 return Ok(found);
             }
+        }
+    }
+
+    pub(crate) fn expiry(&self, name: &str) -> io::Result<Option<String>> {
+        let (key, options) = (self.key(name)?, GetOptions::new().with_head(true));
+        match self.retry(|| self.s3.get_opts(&key, options.clone())) {
+            Err(why) if retry::is_missing(&why) => Ok(None),
+            object => Ok(object?.extensions.remove::<Expiry>().map(|expiry| expiry.0)),
         }
     }
 

@@ -163,6 +163,15 @@ impl Objects {
         written.map_err(|why| self.failed(name, &why))
     }
 
+    /// When and by which rule the store will delete an object, in its own words. This needs no permission beyond reading the
+    /// object. `None` if the store announces nothing, or the object is missing.
+    pub fn expiry(&self, name: &str) -> Result<Option<String>, Error> {
+        match &self.backend {
+            Backend::Folder(_) => Ok(None),
+            Backend::Bucket(bucket) => bucket.expiry(name).map_err(|why| self.failed(name, &why)),
+        }
+    }
+
     /// Deletes objects. One that is missing is no error.
     pub fn delete(&self, names: Vec<String>) -> Result<(), Error> {
         let deleted = match &self.backend {

@@ -22,6 +22,13 @@ use tokio_rustls::rustls::{RootCertStore, crypto};
 /// Each piece of a request that the connection takes counts as progress.
 const PIECE_BYTES: usize = 16 << 10;
 
+/// The headers with which S3, Aliyun OSS and Tencent COS announce that a lifecycle rule will delete an object.
+const EXPIRY_HEADERS: [&str; 3] = ["x-amz-expiration", "x-oss-expiration", "x-cos-expiration"];
+
+/// The value of such a header. It travels as an extension of the response, since the library drops headers that it does not know.
+#[derive(Clone, Debug)]
+pub(super) struct Expiry(pub(super) String);
+
 #[derive(Debug)]
 pub(super) struct Connector {
     pub(super) silence_max: Duration,
@@ -87,7 +94,12 @@ impl HttpService for Transport {
             response = request.headers(head.headers).body(body).send() => response.map_err(broken)?,
             () = silence => return Err(silent(silence_max)),
         };
-        Ok(http::Response::from(response).map(|body| {
+        let mut response = http::Response::from(response);
+        let expiry = EXPIRY_HEADERS.iter().find_map(|name| response.headers().get(*name));
+        if let Some(expiry) = expiry.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned()) {
+            response.extensions_mut().insert(Expiry(expiry));
+        }
+        Ok(response.map(|body| {
             let frames = stream::try_unfold(body, move |mut body| async move {
                 let frame = timeout(silence_max, body.frame()).await;
                 let frame = frame.map_err(|_| silent(silence_max))?.transpose().map_err(broken)?;

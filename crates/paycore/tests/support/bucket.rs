@@ -57,6 +57,8 @@ pub(crate) struct State {
     pub(crate) objects: BTreeMap<String, Bytes>,
     /// The most requests that were delayed at the same time.
     pub(crate) delayed_max: usize,
+    /// A lifecycle rule expires the objects whose names begin with this.
+    pub(crate) expiring: Option<&'static str>,
     delayed: usize,
     parts: BTreeMap<String, BTreeMap<u32, Bytes>>,
     /// Header lines, by object.
@@ -192,6 +194,10 @@ impl State {
         let (name, has) = (request.name.clone(), |key| request.query.contains_key(key));
         match request.method.as_str() {
             "GET" if has("list-type") => return self.list(&request.query),
+            "HEAD" if self.expiring.is_some_and(|prefix| name.starts_with(prefix)) => {
+                let (status, headers, body) = self.get(request);
+                return (status, headers + "x-amz-expiration: rule-id=\"tidy\"\r\n", body);
+            }
             "GET" | "HEAD" => return self.get(request),
             "POST" if has("delete") => return self.delete(&String::from_utf8_lossy(&body)),
             "POST" if has("uploads") => {

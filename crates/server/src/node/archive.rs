@@ -94,6 +94,15 @@ impl Client {
         Ok(self.objects()?.read_small(name, NOTE_BYTES_MAX)?)
     }
 
+    /// Fails if the store will delete an object, which may be the only copy of its records.
+    fn check_kept(&self, name: &str) -> io::Result<()> {
+        let Some(expiry) = self.objects()?.expiry(name)? else { return Ok(()) };
+        let location = &self.location;
+        Err(io::Error::other(format!(
+            "a lifecycle rule will delete {location}/{name} ({expiry}); remove that rule from the bucket"
+        )))
+    }
+
     fn no_answer(&self, within: Duration) -> io::Error {
         io::Error::other(format!("{} gave no answer in {within:?}", self.location))
     }
@@ -138,7 +147,9 @@ impl ObjectStore for Archive {
     }
 
     fn write(&self, name: &str, fill: &mut Fill<'_>) -> io::Result<()> {
-        Ok(self.transfers.objects()?.write(name, fill)?)
+        self.transfers.objects()?.write(name, fill)?;
+        // A rule for large objects, or for one folder, does not show on the marker.
+        self.transfers.check_kept(name)
     }
 
     fn prepare(&self) -> io::Result<()> {

@@ -1,6 +1,6 @@
-//! A store like Aliyun OSS, which refuses path-style addresses and conditional writes.
+//! A store like Aliyun OSS, which refuses path-style addresses and conditional writes, and a bucket that expires objects.
 
-use super::{History, until_archived, with_archive};
+use super::{History, until_archived, until_status_says, with_archive};
 use crate::support::Cluster;
 use crate::support::bucket::{Bucket, Fault, LOCATION};
 
@@ -29,13 +29,17 @@ fn environment(bucket: &Bucket) -> Vec<(&str, &str)> {
 }
 
 #[test]
-fn it_takes_an_archive_which_a_backup_check_reads_with_its_own_variables() {
+fn it_takes_an_archive_once_nothing_expires_and_a_check_has_its_own_variables() {
     let bucket = start();
+    bucket.state().expiring = Some("");
     let cluster = with_archive(LOCATION).env(&environment(&bucket)).start();
     let history = History::new(&cluster);
     cluster.json("clock advance 1d");
     let before = history.pages(&cluster);
     cluster.json("clock advance 2d");
+    until_status_says(&cluster, "a lifecycle rule will delete");
+    assert!(!bucket.state().objects.keys().any(|name| name.starts_with("shard-")));
+    bucket.state().expiring = None;
     until_archived(&cluster);
     assert_eq!(history.pages(&cluster), before);
 

@@ -46,7 +46,7 @@ impl Binding {
     pub(super) fn check(&self) -> io::Result<()> {
         let record = self.record().clone().ok_or(io::ErrorKind::ResourceBusy)?;
         match self.marker()? {
-            Some(marker) if marker == record.marker => Ok(()),
+            Some(marker) if marker == record.marker => self.client.check_kept(MARKER),
             found => Err(self.not_ours(found.is_some())),
         }
     }
@@ -81,7 +81,9 @@ impl Binding {
             self.store(&new)?;
             *self.record() = Some(new);
         }
-        Ok(())
+        // A rule may have been added since the last object was written.
+        self.client.check_kept(MARKER)?;
+        known.first().map_or(Ok(()), |name| self.client.check_kept(name))
     }
 
     fn has_any(&self, names: &[String]) -> io::Result<bool> {
