@@ -337,6 +337,11 @@ impl Node {
     }
 
     #[must_use]
+    pub fn data_dir(&self) -> &std::path::Path {
+        &self.0.config.data_dir
+    }
+
+    #[must_use]
     pub fn disk(&self) -> DiskId {
         self.0.peers.roster.disk
     }

@@ -33,7 +33,7 @@ use wire::proto::cluster::{
 use wire::{AdminError, Failure, FixedSettings};
 
 use crate::actor::{Addresses, ListDayHashes};
-use crate::recorder::{Recorder, attribution};
+use crate::recorder::{Effect, Recorder, attribution};
 use crate::registrar::Registrar;
 use command_lock::{CommandLock, command_of};
 
@@ -129,7 +129,8 @@ pub fn cluster_server(
 ) -> ClusterServer<impl ClusterRpc> {
     let addresses = node.addresses();
     let readers = Arc::new(Semaphore::new(STATE_READERS_MAX));
-    let recorder = Recorder::new(registrar.shards.clone(), registrar.transport.clone());
+    let recorder =
+        Recorder::start(registrar.shards.clone(), registrar.transport.clone(), node.data_dir());
     let operations = Operations {
         node,
         process,
@@ -276,15 +277,18 @@ impl ClusterRpc for Operations {
     ) -> Result<Response<ChangeReply>, Status> {
         let &SetDrainedRequest { is_drained, for_restart } = request.get_ref();
         let by = if for_restart { self.admit(&request)? } else { attribution(&request)? };
-        let drained = if for_restart {
-            self.node.set_restarting(is_drained).await
-        } else {
-            self.node.set_drained(is_drained).await
+        let draining = async {
+            if for_restart {
+                self.node.set_restarting(is_drained).await
+            } else {
+                self.node.set_drained(is_drained).await
+            }
         };
-        if matches!(drained, Ok(true)) {
-            let detail = if is_drained { "drained" } else { "undrained" };
-            self.record(AuditAction::Membership, self.node.id(), detail, by).await;
-        }
+        let detail = if is_drained { "drained" } else { "undrained" };
+        let what = AuditAction::Membership.on(format!("nodes/{}", self.node.id()), detail);
+        let effect =
+            |drained: &Result<bool, DrainError>| Effect::made_if(matches!(drained, Ok(true)));
+        let drained = self.recorder.around(self.shards.meta(), what, by, draining, effect).await;
         match drained {
             Ok(is_new) => Ok(Response::new(ChangeReply { is_new })),
             Err(DrainError::NoHeir(shard)) => {
@@ -302,12 +306,18 @@ impl ClusterRpc for Operations {
         let node = node(request.into_inner().node_id)?;
         Operation::RetireAsked.reached();
         let was_retired = self.registrar.is_retired(node);
-        let retired = self.registrar.retire(node).await;
-        Operation::RetireHeard.reached();
-        if let Some(is_done) = retired.filter(|_| !was_retired) {
-            let detail = if is_done { "retired" } else { "retired (outcome unknown)" };
-            self.record(AuditAction::Membership, node, detail, by).await;
-        }
+        let retiring = async {
+            let retired = self.registrar.retire(node).await;
+            Operation::RetireHeard.reached();
+            retired
+        };
+        let what = AuditAction::Membership.on(format!("nodes/{node}"), "retired");
+        let effect = |retired: &Option<bool>| match retired.filter(|_| !was_retired) {
+            Some(true) => Effect::Made,
+            Some(false) => Effect::Unknown,
+            None => Effect::Nothing,
+        };
+        let retired = self.recorder.around(self.shards.meta(), what, by, retiring, effect).await;
         match retired {
             Some(true) => Ok(Response::new(ChangeReply { is_new: true })),
             // The meta group has no leader, or its placements still include the node.
@@ -506,16 +516,13 @@ impl Operations {
         // Run the change in its own task, so that a caller cannot avoid the audit record by
         // disconnecting.
         let changing = tokio::spawn(async move {
-            let mut detail = describe(&change);
-            let changed = node.change(number, change).await;
-            match changed {
-                Ok(Changed { is_new: true }) => {}
-                Err(ChangeError::Unknown) => detail.push_str(" (outcome unknown)"),
-                Ok(_) | Err(_) => return changed,
-            }
-            let what = AuditAction::Membership.on(format!("shards/{number}"), detail);
-            recorder.record(number, what, by).await;
-            changed
+            let what = AuditAction::Membership.on(format!("shards/{number}"), describe(&change));
+            let effect = |changed: &Result<Changed, ChangeError>| match changed {
+                Ok(changed) => Effect::made_if(changed.is_new),
+                Err(ChangeError::Unknown) => Effect::Unknown,
+                Err(_) => Effect::Nothing,
+            };
+            recorder.around(number, what, by, node.change(number, change), effect).await
         });
         match changing.await.unwrap_or(Err(ChangeError::Unknown)) {
             Ok(Changed { is_new }) => Ok(Response::new(ChangeReply { is_new })),

@@ -11,6 +11,7 @@ use wire::proto::cluster::RegroupRequest;
 use wire::proto::cluster::regroup_request::Change;
 
 use super::{Operations, wrong};
+use crate::recorder::Effect;
 
 impl Operations {
     /// Returns false if the change was made before.
@@ -25,22 +26,20 @@ impl Operations {
         }
         let asked = describe(group, &regroup);
         let (node, recorder) = (Arc::clone(&self.node), self.recorder.clone());
-        let (mut detail, meta) = (asked.clone(), self.shards.meta());
+        let (detail, meta) = (asked.clone(), self.shards.meta());
         let first =
             if let Regroup::Merge(shards) = &regroup { *shards.start() } else { group.first() };
         // Run the change in its own task, so that a caller cannot avoid the audit record by
         // disconnecting.
         let changing = tokio::spawn(async move {
-            let begun = node.regroup(group, regroup).await;
-            match begun {
-                Ok(()) => {}
-                Err(RegroupError::Unknown) => detail.push_str(" (outcome unknown)"),
-                Err(_) => return begun,
-            }
             let what = AuditAction::Membership.on(format!("shards/{first}"), detail);
-            // The group itself has just ended.
-            recorder.record(meta, what, by).await;
-            begun
+            let effect = |begun: &Result<(), RegroupError>| match begun {
+                Ok(()) => Effect::Made,
+                Err(RegroupError::Unknown) => Effect::Unknown,
+                Err(_) => Effect::Nothing,
+            };
+            // The group itself ends.
+            recorder.around(meta, what, by, node.regroup(group, regroup), effect).await
         });
         let begun = changing.await.unwrap_or(Err(RegroupError::Unknown));
         begun.map(|()| true).map_err(|error| self.not_regrouped(group, &asked, error))
