@@ -21,6 +21,7 @@ mod leftovers;
 mod links;
 mod open;
 mod open_error;
+mod origin;
 mod overview;
 mod purge;
 mod rebuild;

@@ -1,5 +1,6 @@
 //! The reasons for which a node must stop. The first reason is kept, and the binary then exits.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use ledger::{BatchError, Corrupt, LevelUnknown};
@@ -54,6 +55,9 @@ pub enum StopReason {
     /// id.
     #[error("shard {shard}: the disk went backwards: {forgotten}")]
     Forgot { shard: u16, forgotten: Forgotten },
+    /// The data directory is a copy, and no peer remembers what the node has acknowledged.
+    #[error("{} shows that the data directory is a copy, and no running node can tell whether it is current", mark.display())]
+    Copied { mark: PathBuf },
     /// The leader's log lacks entries that this node knows to be committed, so a majority of disks
     /// was rolled back.
     #[error(
@@ -110,6 +114,10 @@ impl StopReason {
                 "check --data, and that the volume is mounted: with its own directory the node starts as usual. Only if that \
                  directory is lost, let an empty node join under a new id (`paycore cluster replace-node --help`). If it was just \
                  restored, restore it with the same backup, restore id and `groups` as the other nodes"
+            }
+            Self::Copied { .. } => {
+                "an old copy would forget acknowledged payments, so start the node on its own directory. If the node has not run \
+                 since the copy was made, delete that file and start it again"
             }
             Self::CommittedLost { .. } => {
                 "stop the gateways and copy this data directory: it may hold the only record of acknowledged payments. \

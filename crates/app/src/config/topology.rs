@@ -128,7 +128,7 @@ pub struct Topology {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeSpec {
-    /// Node id, from 1. Never reuse an id with a different data directory.
+    /// Node id, from 1. It belongs to one data directory for life, and the cluster refuses it with another.
     pub id: u64,
     /// Address that other nodes and gateways connect to, as `host:port`.
     pub grpc: String,

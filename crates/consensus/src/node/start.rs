@@ -12,7 +12,7 @@ use openraft::error::{InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{Notify, watch};
 
-use super::{Node, Site, hand_over, homeward, links, spread, tenancy};
+use super::{Node, Site, hand_over, homeward, links, origin, spread, tenancy};
 use crate::backup::await_mark;
 use crate::config::NodeConfig;
 use crate::failpoint::Operation;
@@ -241,10 +241,26 @@ impl Site {
                 }
             }
         }
+        self.check_origin(answers.values().any(|recalled| !recalled.promises.is_empty()))?;
         if let Some((_, mark)) = awaited {
             let files = &self.parts.files;
             let removed = files.remove(&mark).and_then(|()| files.sync_dir(&self.config.data_dir));
             removed.map_err(|error| self.refuse(StopReason::Roster { error: Arc::new(error) }))?;
+        }
+        Ok(())
+    }
+
+    /// A copy may be older than the node's promises, so it starts only if a peer has vouched for it by remembering them.
+    fn check_origin(&self, is_vouched_for: bool) -> Result<(), StopReason> {
+        let dir = &self.config.data_dir;
+        if self.offload == Offload::Inline {
+            return Ok(());
+        }
+        if !is_vouched_for && origin::is_copy(dir) {
+            return Err(self.refuse(StopReason::Copied { mark: origin::path(dir) }));
+        }
+        if let Err(error) = origin::mark(dir) {
+            tracing::warn!(%error, "cannot mark the data directory as the original");
         }
         Ok(())
     }

@@ -7,7 +7,8 @@
 //! before it takes part.
 //!
 //! The records are deliberately kept only in memory. They guard against a fault on a single
-//! machine. After the whole cluster was down, no records remain and each log is trusted.
+//! machine. After the whole cluster was down, no records remain, and each log is trusted unless it
+//! is known to be a copy (`node/origin.rs`).
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;

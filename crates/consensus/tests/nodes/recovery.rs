@@ -428,6 +428,24 @@ async fn a_disk_rolled_back_to_the_time_of_joining_is_detected() {
     assert!(matches!(refused, StopReason::Forgot { shard: 0, .. }), "{refused:?}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_that_no_peer_vouches_for_starts_only_when_the_operator_does() {
+    let mut cluster = cluster(1).await;
+    history(&cluster, 10, 5).await;
+    cluster.stop(1).await;
+    let (dir, kept) = (cluster.data_dir(1), cluster.dir.path().join("kept"));
+    copy(&dir, &kept);
+    cluster.start(1).await.unwrap();
+    history(&cluster, 100, 5).await;
+    cluster.stop(1).await;
+    std::fs::remove_dir_all(&dir).unwrap();
+    std::fs::rename(&kept, &dir).unwrap();
+    let refused = cluster.start(1).await.unwrap_err();
+    let StopReason::Copied { mark } = refused else { panic!("{refused:?}") };
+    std::fs::remove_file(mark).unwrap();
+    cluster.start(1).await.unwrap();
+}
+
 /// If every replica has lost its state, each reports that instead of waiting silently.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_state_lost_on_all_replicas_is_reported() {

@@ -12,8 +12,8 @@ use crate::{Ports, Supervisor};
 
 /// Run a cluster node
 ///
-/// The node stores its log and checkpoints under --data. Never give it another node's directory. Once it has joined a
-/// cluster, never start its id with an empty directory.
+/// The node stores its log and checkpoints under --data. An id belongs to one directory for life, so the node refuses
+/// another node's, and the cluster refuses an empty one under a known id.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore node --topology cluster-config/dev-1.toml --id 1 --data data/n1"

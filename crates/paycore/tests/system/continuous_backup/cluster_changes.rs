@@ -49,6 +49,7 @@ fn a_cluster_that_was_rolled_back_begins_a_new_chain() {
     old.kill_node(1);
     fs::remove_dir_all(old.data(1)).unwrap();
     copy_dir(&old, "snapshot", "n1");
+    fs::remove_file(old.data(1).join("ORIGIN")).unwrap();
     old.start_node(1);
     // Both logs grow past the backup's cursors, in the same terms as before.
     let payments = pay(&old, &accounts, "kept", 30);
