@@ -41,9 +41,15 @@ struct Question {
 }
 
 /// Checks that every question of a raise to `level` is answered. `None` while the cluster is still
-/// listing its tenants after an earlier raise, so that the questions are not known yet.
+/// listing its tenants after an earlier raise, so that the questions are not known yet. `has_passwords` says
+/// whether the topology has a password secret.
 #[must_use]
-pub fn check(directory: &Directory, level: u32, accept: &[String]) -> Option<Result<(), Refusal>> {
+pub fn check(
+    directory: &Directory,
+    level: u32,
+    accept: &[String],
+    has_passwords: bool,
+) -> Option<Result<(), Refusal>> {
     let is_new = |feature: Feature| feature.is_on_at(level) && !directory.has(feature);
     let kinds: Vec<_> = QUESTIONS.iter().filter(|(feature, _)| is_new(*feature)).collect();
     // A retry of a raise that has taken effect still carries its answers.
@@ -51,7 +57,9 @@ pub fn check(directory: &Directory, level: u32, accept: &[String]) -> Option<Res
         return Some(Ok(()));
     }
     let tenants = directory.tenants_with_settings()?;
-    let questions: Vec<_> = kinds.iter().flat_map(|(_, ask)| ask(directory, &tenants)).collect();
+    let mut questions: Vec<_> =
+        kinds.iter().flat_map(|(_, ask)| ask(directory, &tenants)).collect();
+    questions.extend((is_new(Feature::KeyedOwners) && !has_passwords).then(unkeyed_owners));
     Some(check_answers(&questions, accept))
 }
 
@@ -148,6 +156,15 @@ fn unbound_consent(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Q
     relying.map(ask).collect()
 }
 
+fn unkeyed_owners() -> Question {
+    Question {
+        answer: "no-owners".to_owned(),
+        text: "the topology has no `[passwords]`, without which a call that makes an `owner` one person gets NOT_CONFIGURED after the raise; \
+               add that section and restart the gateways, or confirm that no program uses owners with"
+            .to_owned(),
+    }
+}
+
 /// A tenant needs no record, so the last question covers those that the directory does not know.
 fn attested_methods(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Question> {
     let named = directory.changes(0).filter_map(|(_, name, record)| match (name, record) {
@@ -209,7 +226,7 @@ mod tests {
 
     fn all_missing(directory: &Directory, accept: &[&str]) -> Vec<String> {
         let accept: Vec<_> = accept.iter().map(|it| (*it).to_owned()).collect();
-        let refusal = check(directory, LEVEL_6, &accept).unwrap().err();
+        let refusal = check(directory, LEVEL_6, &accept, true).unwrap().err();
         let answer = |it: FieldViolation| {
             it.description.rsplit("--accept ").next().unwrap().trim_end_matches('`').to_owned()
         };
@@ -245,7 +262,7 @@ mod tests {
         let mut directory = begun_at(3);
         let dollars = Currency::from_code("USD").unwrap();
         set(&mut directory, Name::LendingUsed(SHOP, dollars), Record::Number(5));
-        let refusal = check(&directory, LEVEL_6, &[]).unwrap().unwrap_err().to_string();
+        let refusal = check(&directory, LEVEL_6, &[], true).unwrap().unwrap_err().to_string();
         assert!(refusal.contains("cap 7 AMOUNT --currency USD --lending"), "{refusal}");
         set(&mut directory, Name::LendingCap(SHOP, Currency::CNY), Record::Number(9));
         assert_eq!(missing(&directory, &[]), ["no-lending:7"], "a cap in another currency");
@@ -256,17 +273,27 @@ mod tests {
     #[test]
     fn a_stray_answer_is_refused_unless_the_raise_is_over() {
         let (mut directory, accept) = (begun_at(LEVEL_5), ["no-lending:7".to_owned()]);
-        let refusal = check(&directory, LEVEL_6, &accept).unwrap().unwrap_err().to_string();
+        let refusal = check(&directory, LEVEL_6, &accept, true).unwrap().unwrap_err().to_string();
         assert!(refusal.contains("answers no open question"), "{refusal}");
         set(&mut directory, Name::Level, Record::Level(LEVEL_6));
-        assert_eq!(check(&directory, LEVEL_6, &accept), Some(Ok(())));
+        assert_eq!(check(&directory, LEVEL_6, &accept, true), Some(Ok(())));
+    }
+
+    #[test]
+    fn a_cluster_without_a_password_secret_is_asked_about_owners() {
+        let mut accept = ["end-methods:0", "end-methods:others"].map(str::to_owned).to_vec();
+        let without =
+            |accept: &[String]| check(&begun_at(LEVEL_5), LEVEL_6, accept, false).unwrap();
+        assert!(without(&accept).unwrap_err().to_string().contains("--accept no-owners"));
+        accept.push("no-owners".to_owned());
+        assert_eq!(without(&accept), Ok(()));
     }
 
     #[test]
     fn the_questions_wait_for_the_census() {
         let mut directory = begun_at(LEVEL_4);
         set(&mut directory, Name::EarlierTenant(None), Record::Level(LEVEL_4));
-        assert_eq!(check(&directory, LEVEL_6, &[]), None);
+        assert_eq!(check(&directory, LEVEL_6, &[], true), None);
         set(&mut directory, Name::EarlierTenant(None), Record::Gone);
         assert_eq!(missing(&directory, &[]), [""; 0]);
     }
@@ -282,7 +309,7 @@ mod tests {
         let answers = answers.map(str::to_owned);
         assert_eq!([LEVEL_5, LEVEL_6].map(|level| decisions(level, &answers).count()), [0, 2]);
         let both = [all[1], "keep-methods:7"].map(str::to_owned);
-        let refusal = check(&directory, LEVEL_6, &both).unwrap().unwrap_err().to_string();
+        let refusal = check(&directory, LEVEL_6, &both, true).unwrap().unwrap_err().to_string();
         assert!(refusal.contains("contradicts"), "{refusal}");
     }
 }

@@ -545,7 +545,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     {
         return follow::run(&plan, &topology, &dial, invocation.screen).map_err(causes::advised);
     }
-    let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
+    let operator = Operator::new(&topology, admin, invocation.screen, *timeout);
     if let Command::CheckArchive { archive, .. } = &args.command {
         let (objects, reported) = block_on(operator.needed_objects()).map_err(causes::advised)?;
         let locations = [archive.clone(), topology.archive_location(), reported];

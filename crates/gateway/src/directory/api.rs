@@ -396,7 +396,12 @@ impl Directory for DirectoryApi {
         let (grant, deadline) = (self.operator(&call)?, deadline::of_call(call.metadata()));
         let v1::RaiseLevelRequest { level, accept, .. } = call.get_ref();
         self.api.follower.look(deadline).await?;
-        let checked = wire::raise::check(&self.api.follower.known(), *level, accept);
+        let checked = wire::raise::check(
+            &self.api.follower.known(),
+            *level,
+            accept,
+            self.api.passwords.is_some(),
+        );
         let unlisted = || status::failure(wire::Failure::PeerBehind, None);
         checked.ok_or_else(unlisted)?.map_err(refused)?;
         let posted = self.change(&grant, &call).await?;

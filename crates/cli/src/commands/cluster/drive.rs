@@ -17,6 +17,7 @@ use super::show::Status;
 use super::view::{ShardView, View};
 use super::wait::Wait;
 use super::zones;
+use app::config::Topology;
 use app::exit::Failure;
 use app::output::{Paint, Screen, Show};
 
@@ -50,6 +51,7 @@ pub(super) struct Operator {
     known: BTreeMap<u64, String>,
     pub(super) admin: AdminClient,
     pub(super) screen: Screen,
+    pub(super) has_passwords: bool,
     until: Instant,
     wait: Wait,
 }
@@ -70,14 +72,15 @@ impl Show for Done {
 }
 
 impl Operator {
-    /// `known` maps node ids to addresses. `timeout` limits the whole command.
+    /// `timeout` limits the whole command.
     pub(super) fn new(
-        known: BTreeMap<u64, String>,
+        topology: &Topology,
         admin: AdminClient,
         screen: Screen,
         timeout: Duration,
     ) -> Self {
-        Self { known, admin, screen, until: after(timeout), wait: Wait::new() }
+        let (known, has_passwords) = (topology.peers(), topology.passwords.is_some());
+        Self { known, admin, screen, has_passwords, until: after(timeout), wait: Wait::new() }
     }
 
     pub(super) async fn status(&self) -> Result<(), Failure> {

@@ -93,7 +93,7 @@ impl Operator {
     async fn check_answers(&mut self, level: u32, accept: &[String]) -> Result<u32, Failure> {
         loop {
             let directory = self.directory().await?;
-            match wire::raise::check(&directory, level, accept) {
+            match wire::raise::check(&directory, level, accept, self.has_passwords) {
                 Some(Ok(())) => return Ok(directory.level()),
                 Some(Err(refusal)) => {
                     return Err(Failure::coded(refusal.code(), refusal.to_string()));
