@@ -241,7 +241,7 @@ impl Cluster {
             nodes: nodes.collect::<anyhow::Result<_>>()?,
             gateways: gateways.collect::<anyhow::Result<_>>()?,
         };
-        let mut text = topology.to_string();
+        let mut text = format!("day_offset = \"+08:00\"\n{topology}");
         let _ = write!(text, "\n[store]\ncheckpoint_log_bytes = {CHECKPOINT_BYTES}\n");
         if self.disks.is_some() {
             let _ = writeln!(text, "log_segment_bytes = {SEGMENT_BYTES}");
