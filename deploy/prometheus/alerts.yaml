@@ -88,7 +88,8 @@ groups:
   - name: paycore-processes
     rules:
       - alert: PaycoreDown
-        expr: up{job=~".*paycore.*"} == 0
+        # A target is paycore's if it has said so in the last week. The job's name covers one that never started.
+        expr: up{job=~".*paycore.*"} == 0 or (up == 0 and on (job, instance) last_over_time(paycore_build_info[7d]))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -266,6 +267,20 @@ groups:
         annotations:
           summary: "node {{ $labels.instance }}: a repayment has had no final result from its bank for three days"
           action: "The node logs each such repayment every hour; search for `repayment resolve`. Ask the bank for the result, and record it with `paycore repayment resolve`."
+      - alert: PaycoreBankNotReconciled
+        # Each settlement restarts the wait. A day's file is due 34 hours after the day's first payment.
+        expr: >-
+          sum by (job, bank, currency, kind) (max by (job, shard, bank, currency, kind) (last_over_time(paycore_bank_unsettled_minor[1h]))) != 0
+          unless on (job, bank, currency) (
+            max by (job, bank, currency) (max_over_time(paycore_bank_settlements[1h]))
+            unless max by (job, bank, currency) (max_over_time(paycore_bank_settlements[1h]))
+              == max by (job, bank, currency) (max_over_time(paycore_bank_settlements[1h] offset 1h))
+          )
+        for: 2d
+        labels: {severity: warning}
+        annotations:
+          summary: "bank {{ $labels.bank }}: no day in {{ $labels.currency }} has been reconciled for two days"
+          action: "A bank's errors stay unnoticed until its file is compared. Run `paycore repayment reconcile BANK DATE` for each day since the last, and schedule it daily."
       - alert: PaycoreBankPaidInError
         expr: max by (job, shard, currency) (paycore_ledger_total_minor{kind="late"}) > 0
         labels: {severity: warning}

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
 use consensus::{ClockAlarm, Group, Replica, ReplicaStatus, Vitals};
-use ledger::Time;
+use ledger::{AccountKind, Ledger, Time};
 use shard::{Depth, ShardHandle, Shards};
 
 use super::Supervisor;
@@ -112,6 +112,7 @@ impl Lifecycle {
                     }
                     read_replica(replica, &status, in_touch, &mut readings);
                     read_ledger(replica, &mut readings);
+                    replica.with_ledger(|ledger| read_banks(ledger, &mut readings));
                     read_queues(replica, depth, &mut readings);
                     readings.push(self.read_in_transit(replica));
                 }
@@ -254,7 +255,7 @@ fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {
         add(readings, reading);
     }
     readings.push(of(series::ACCOUNTS, float(u64::try_from(accounts).unwrap_or(u64::MAX))));
-    let (awake, dormant) = replica.with_ledger(ledger::Ledger::open_orders);
+    let (awake, dormant) = replica.with_ledger(Ledger::open_orders);
     for (place, orders) in [("memory", awake), ("disk", dormant)] {
         readings.push(of(series::ORDERS, float(orders)).with("place", &place));
     }
@@ -265,6 +266,24 @@ fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {
     let seconds = |at: Time| std::time::Duration::from_millis(at.0).as_secs_f64();
     readings.push(of(series::LOG_TIME, seconds(now)));
     readings.push(of(series::TOLD, seconds(told)));
+}
+
+fn read_banks(ledger: &Ledger, readings: &mut Vec<Reading>) {
+    let ledger::Books { shard, shards } = ledger.books();
+    for (&(currency, kind), &total) in ledger.totals() {
+        let (bank, reading) = match kind {
+            AccountKind::BankIn(bank) | AccountKind::BankOut(bank) => {
+                (bank, Reading::new(series::UNSETTLED, minor(total)).with("kind", &kind.name()))
+            }
+            AccountKind::Reserve(bank) => {
+                let reserve = ledger.account(&kind.system_id(currency, shards.first_slot(shard)));
+                (bank, Reading::new(series::SETTLEMENTS, float(reserve.map_or(0, |it| it.version))))
+            }
+            _ => continue,
+        };
+        readings
+            .push(reading.with("shard", &shard).with("bank", &bank).with("currency", &currency));
+    }
 }
 
 /// Adds a reading to the one with the same labels. A series for each peer would be too many.

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::{Amount, Currency, Freshness, Money};
+use client::{Amount, Currency, Freshness, Money, Time};
 use products::BusinessDate;
 use products::repayment::Bank;
 use serde::Serialize;
 use wire::convert::settlement_id;
 
-use super::{Reconciler, is_taken};
+use super::{DAY_MS, DAYS_BEFORE, Reconciler, is_taken};
 use crate::protocol::DayFile;
 use app::exit::Failure;
 
@@ -76,17 +76,48 @@ impl Reconciler {
                 if listed.iter().any(|one| one.is_funding == is_funding && one.currency == code) {
                     continue;
                 }
-                let id = settlement_id(self.number, side, day, *currency);
-                match self.books.repayment(id.into(), Freshness::Linearizable).await {
-                    Ok(_) => {
-                        let currency = code.to_owned();
-                        dropped.push(Settled { is_funding, amount: 0, currency, is_booked: false });
-                    }
-                    Err(why) if why.code() == Some("ORDER_NOT_FOUND") => {}
-                    Err(why) => return Err(why.into()),
+                if self.is_settled(day, side, *currency).await? {
+                    let currency = code.to_owned();
+                    dropped.push(Settled { is_funding, amount: 0, currency, is_booked: false });
                 }
             }
         }
         Ok(dropped)
+    }
+
+    /// The days of the week before `day` that are not settled although the bank lists payments, oldest first.
+    ///
+    /// # Errors
+    /// When a call to the ledger fails.
+    pub async fn skipped_before(&self, day: BusinessDate) -> Result<Vec<BusinessDate>, Failure> {
+        let mut skipped = Vec::new();
+        for days in (1..=DAYS_BEFORE).rev() {
+            let earlier =
+                BusinessDate::at(Time(day.start().0.saturating_sub(days.saturating_mul(DAY_MS))));
+            let Some(file) = self.bank.file(&earlier.to_string()).await else { continue };
+            let paid = file.payments.iter().find(|(_, listed)| listed.amount_minor > 0);
+            let Some((name, listed)) = paid else { continue };
+            let side = if is_taken(name) { Bank::Payers } else { Bank::Cards };
+            if let Ok(currency) = Currency::from_code(&listed.currency)
+                && !self.is_settled(earlier, side, currency).await?
+            {
+                skipped.push(earlier);
+            }
+        }
+        Ok(skipped)
+    }
+
+    async fn is_settled(
+        &self,
+        day: BusinessDate,
+        side: Bank,
+        currency: Currency,
+    ) -> Result<bool, Failure> {
+        let id = settlement_id(self.number, side, day, currency);
+        match self.books.repayment(id.into(), Freshness::Linearizable).await {
+            Ok(_) => Ok(true),
+            Err(why) if why.code() == Some("ORDER_NOT_FOUND") => Ok(false),
+            Err(why) => Err(why.into()),
+        }
     }
 }

@@ -132,7 +132,9 @@ fn check_explanations(all: &str) {
     let shared = [consensus::meter::SERIES, shard::meter::SERIES, gateway::meter::SERIES];
     let mut known: BTreeMap<&str, &str> =
         shared.into_iter().chain([series::SERIES]).flatten().copied().collect();
-    // These need a continuous backup and TLS, whose tests read them.
+    // These need a bank, a continuous backup and TLS, whose tests read them.
+    known.remove("paycore_bank_unsettled_minor");
+    known.remove("paycore_bank_settlements");
     known.remove("paycore_backup_lag_seconds");
     known.remove("paycore_certificate_expiry_timestamp_seconds");
     let told = |word: &str| -> BTreeMap<&str, &str> {

@@ -43,6 +43,8 @@ series! {
 
     IMBALANCE = "paycore_ledger_imbalance_minor", "Debit balances less credit balances, in minor units. Anything but 0 is a bug, or a corruption.";
     TOTAL = "paycore_ledger_total_minor", "The sum of all balances of a kind of account, each on its normal side, in minor units.";
+    UNSETTLED = "paycore_bank_unsettled_minor", "The balance of a bank's clearing account, bank_in or bank_out, in minor units. Its sum over the shards is not yet reconciled.";
+    SETTLEMENTS = "paycore_bank_settlements", "How many totals of a bank's daily files have been booked to its reserve.";
     ORDERS = "paycore_ledger_open_orders", "Open orders in the shard, by place: memory, or disk for dormant ones.";
     MESSAGES = "paycore_ledger_order_messages", "Messages between orders that wait in the shard or in its channels.";
     FAILED_STEPS = "paycore_ledger_failed_steps_total", "Steps of orders that failed at a deadline or on a message, since the replica started. The log names the order.";

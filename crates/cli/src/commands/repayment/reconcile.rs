@@ -20,7 +20,7 @@ use bank::{Reconciled, Reconciler};
 /// For a past day, the file's total is settled once between the bank and the reserve.
 ///
 /// Compares the payments of all tenants, but updates only the repayments of --tenant. Exits with 1 if a difference
-/// needs manual review. Operators only.
+/// needs manual review, or a day of the week before was skipped. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology /etc/paycore/cluster.toml"
@@ -49,17 +49,31 @@ pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             args.bank
         ))
     })?;
-    let found = app::block_on(async {
+    let (found, skipped) = app::block_on(async {
         let client = context.connect().await?;
         let (directory, shards) = (topology.directory(), topology.shards());
         let reconciler = Reconciler::new(bank, directory, shards, client)?;
-        reconciler.with_test_clock(topology.has_test_clock()).reconcile(args.date).await
+        let reconciler = reconciler.with_test_clock(topology.has_test_clock());
+        let found = reconciler.reconcile(args.date).await?;
+        let skipped = if found.settled.is_empty() {
+            Vec::new()
+        } else {
+            reconciler.skipped_before(args.date).await?
+        };
+        Ok::<_, Failure>((found, skipped))
     })?;
     let open = found.differences.iter().filter(|difference| difference.what.is_open()).count();
     let is_settled = found.settled.iter().all(|settled| settled.is_booked);
     context.screen().show(&View { date: args.date.to_string(), found })?;
     match open {
-        0 if is_settled => Ok(()),
+        0 if is_settled && skipped.is_empty() => Ok(()),
+        0 if is_settled => {
+            let days = Vec::from_iter(skipped.iter().map(ToString::to_string)).join(", ");
+            Err(Failure::verdict(
+                Verdict::Violated,
+                format!("this day is settled, but not {days}; reconcile each of those"),
+            ))
+        }
         0 => Err(Failure::verdict(
             Verdict::Violated,
             "the day was already settled with different totals; ask the bank why its file changed"
