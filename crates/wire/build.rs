@@ -74,7 +74,7 @@ fn generate_feed_server(out: &Path) -> Result<(), Box<dyn std::error::Error>> {
     }
     tonic_prost_build::configure()
         .build_client(false)
-        .codec_path("crate::codec::WeighingCodec")
+        .codec_path("crate::codec::SmallCodec")
         .extern_path(".paycore.v1", "crate::proto::v1")
         .extern_path(".paycore.v1.FeedItem", "crate::lists::EncodedItem")
         .extern_path(".paycore.v1.FeedBatch", "crate::lists::EncodedBatch")

@@ -6,22 +6,9 @@ use protox::prost_reflect::{
     DescriptorPool, FieldDescriptor, Kind, MessageDescriptor, MethodDescriptor,
 };
 
-/// The reads that have no `GET` route. Every other method without one counts as a write. So does `CheckTransaction`, which
-/// predicts the outcome of one.
-const OTHER_READS: [&str; 12] = [
-    "Audit",
-    "BatchListPostings",
-    "DivideFeed",
-    "DownloadBill",
-    "DownloadPersonalData",
-    "ExportPostings",
-    "FindPayee",
-    "GetBookmark",
-    "ReadAll",
-    "WatchEvents",
-    "WatchFeed",
-    "WatchFeedBatches",
-];
+/// The reads that tonic's own codec decodes, so that they ignore unknown fields. Give one a codec of ours before it gets a filter.
+const UNCHECKED_STREAMS: [&str; 4] =
+    ["DownloadBill", "DownloadPersonalData", "ReadAll", "WatchEvents"];
 
 /// The lists whose items are refused one by one. Their methods must use `UnknownItems`.
 const ITEMS: [&str; 2] = [
@@ -34,20 +21,20 @@ pub(crate) fn generate(public: &DescriptorPool, cluster: &DescriptorPool) -> Str
     let (mut code, mut waiting) = (String::new(), Vec::new());
     let mut arms = String::new();
     for method in methods(public) {
-        let (name, request, is_write) = (method.name(), method.input(), !is_read(&method));
+        let (name, request) = (method.name(), method.input());
         let is_unary = !method.is_client_streaming() && !method.is_server_streaming();
-        assert!(
-            is_unary || !is_write || name == "Session",
-            "{name} streams; list it in OTHER_READS, or give it the codec of src/codec.rs"
-        );
         let has_codec = ["Feed", "Payments"].contains(&method.parent_service().name());
+        assert!(
+            is_unary || has_codec || UNCHECKED_STREAMS.contains(&name),
+            "{name} streams; give it a codec of src/codec.rs"
+        );
         assert!(
             is_unary || has_codec || request.fields().all(|it| !it.is_list() && !it.is_map()),
             "{name} streams, and takes a list; give it a codec of src/codec.rs"
         );
         let path = format!("/{}/{name}", method.parent_service().full_name());
         arms += &format!("{path:?} => &{},\n", constant(&request));
-        code += &described(&request, &constant(&request), is_write);
+        code += &described(&request, &constant(&request), true);
         waiting.push(request);
     }
     code += &format!(
@@ -78,23 +65,16 @@ fn methods(pool: &DescriptorPool) -> impl Iterator<Item = MethodDescriptor> {
     pool.services().flat_map(|service| Vec::from_iter(service.methods()))
 }
 
-fn described(message: &MessageDescriptor, schema: &str, is_write: bool) -> String {
+fn described(message: &MessageDescriptor, schema: &str, is_public: bool) -> String {
     let name = rust_name(message);
     format!(
-        "impl Described for {name} {{ const SCHEMA: &Schema = &{schema}; const IS_WRITE: bool = {is_write}; }}\n"
+        "impl Described for {name} {{ const SCHEMA: &Schema = &{schema}; const IS_PUBLIC: bool = {is_public}; }}\n"
     )
 }
 
 fn rust_name(message: &MessageDescriptor) -> String {
     let module = if message.package_name() == "paycore.v1" { "v1" } else { "cluster" };
     format!("{module}::{}", message.name())
-}
-
-fn is_read(method: &MethodDescriptor) -> bool {
-    let options = method.options();
-    let mut routes = options.extensions().filter(|(option, _)| option.name() == "http");
-    routes.any(|(_, rule)| rule.as_message().is_some_and(|rule| rule.has_field_by_name("get")))
-        || OTHER_READS.contains(&method.name())
 }
 
 fn constant(message: &MessageDescriptor) -> String {

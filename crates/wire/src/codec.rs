@@ -66,7 +66,7 @@ impl<U: Incoming> Decoder for RequestDecoder<U> {
     }
 }
 
-/// The codec of the feed and of calls to nodes. It is tonic's own, except that it weighs a message's lists first.
+/// The codec of calls to nodes. It is tonic's own, except that it weighs a message's lists first.
 #[derive(Debug)]
 pub(crate) struct WeighingCodec<T, U>(PhantomData<(T, U)>);
 

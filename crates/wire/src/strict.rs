@@ -1,9 +1,8 @@
-//! Refuses a write that has a field or an enum value which this release does not know, and any request that is too large to decode.
+//! Refuses a request that has a field or an enum value which this release does not know, and any request that is too large to decode.
 //!
-//! Protobuf skips an unknown field, so a write from a newer client would be executed with another meaning. And an empty item of a
-//! list takes two bytes to send, but hundreds to hold. So before a request is decoded, its bytes are compared with a [`Schema`],
-//! which the build script generates from the protos. A method counts as a write unless it is known to be a read. Reads and the
-//! messages between nodes may have unknown fields.
+//! Protobuf skips an unknown field, so a newer client's write would get another meaning, and its read would lose a filter.
+//! And an empty item of a list takes two bytes to send, but hundreds to hold. So before a request is decoded, its bytes are
+//! compared with a [`Schema`], which the build script generates from the protos. Messages between nodes may have unknown fields.
 //!
 //! The plain requests of [`session`](crate::session) need no such check, because their decoder accounts for every byte.
 
@@ -26,19 +25,19 @@ pub trait Incoming: Sized {
     /// Decodes the request.
     ///
     /// # Errors
-    /// If it is malformed or too large, or is a write with something unknown.
+    /// If it is malformed or too large, or is public and has something unknown.
     fn read(bytes: &[u8]) -> Result<Self, Unreadable>;
 }
 
 /// The generated type of a method's request.
 pub trait Described: Message + Default {
     const SCHEMA: &Schema;
-    const IS_WRITE: bool;
+    const IS_PUBLIC: bool;
 }
 
 impl<T: Described> Incoming for T {
     fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
-        if !Self::IS_WRITE {
+        if !Self::IS_PUBLIC {
             Self::weigh(bytes).map_err(Unreadable::Refused)?;
             return Ok(Self::decode(bytes)?);
         }

@@ -101,14 +101,12 @@ async fn a_refused_write_pays_nothing_and_leaves_its_key_free() {
 }
 
 #[tokio::test]
-async fn every_write_is_strict_and_reads_are_not() {
-    let mut cluster = Cluster::start().await;
+async fn writes_and_reads_are_strict() {
+    let cluster = Cluster::start().await;
     let pool = DescriptorPool::decode(wire::proto::DESCRIPTORS).unwrap();
     let mut strict = 0;
     for method in pool.services().flat_map(|service| Vec::from_iter(service.methods())) {
-        let reads = ["Get", "List", "Find", "Lookup", "Export", "BatchList", "Divide"];
-        let is_read = reads.iter().any(|verb| method.name().starts_with(verb));
-        if is_read || method.name() == "Audit" || method.is_server_streaming() {
+        if method.is_server_streaming() && method.parent_service().name() != "Feed" {
             continue;
         }
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
@@ -116,16 +114,7 @@ async fn every_write_is_strict_and_reads_are_not() {
         assert_eq!(refused_field(&refusal), "999", "{path}");
         strict += 1;
     }
-    assert!(strict > 100, "{strict}");
-
-    let name = cluster.wallet("lin", 100).await;
-    let read = v1::GetAccountRequest { name: name.clone(), stale_ok: false };
-    let account = send::<v1::GetAccountRequest>(&cluster, with(&read, &new_field())).await;
-    assert_eq!(account.unwrap().name, name);
-    let read = v1::BatchListPostingsRequest { parents: vec![name], ..Default::default() };
-    send::<v1::BatchListPostingsRequest>(&cluster, with(&read, &new_field())).await.unwrap();
-    let clock = send::<v1::GetClockRequest>(&cluster, new_field()).await;
-    assert!(clock.is_ok(), "{clock:?}");
+    assert!(strict > 200, "{strict}");
 }
 
 /// The requests of a batch or a frame as the field with this number, and what becomes of each.
