@@ -118,7 +118,7 @@ impl NewTransaction {
     }
 }
 
-/// The part of a held transaction to post. The rest is released. The default is all of it; less.
+/// The part of a held transaction to post. The rest is released. The default is all of it.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[must_use]
 pub struct NewPost(v1::PostTransactionRequest);
@@ -130,14 +130,20 @@ impl NewPost {
         self
     }
 
+    /// Lets the legs that are not named post nothing.
+    pub fn release_other_legs(mut self) -> Self {
+        self.0.release_other_legs = true;
+        self
+    }
+
     /// Posts an amount of the only leg, whose index is 0.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
         self.0.legs.push(v1::LegPost { leg, amount: Some(amount.into()), ..Default::default() });
         self
     }
 
-    /// Posts an amount of the leg with this zero-based index, which must be from `debit` to `credit`. Legs that are not named
-    /// post nothing.
+    /// Posts an amount of the leg with this zero-based index, which must be from `debit` to `credit`. Name every leg, or
+    /// [release the others](Self::release_other_legs).
     pub fn leg_between(
         mut self,
         leg: u32,

@@ -145,8 +145,8 @@ pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection, suspense_case};
 pub use transactions::{
     BareIndexes, LegSet, ReversalRequest, dry_run, end_transaction, first_empty_share, forward,
-    forwarded_to, forwarding_id, involves, leg_details, new_transaction, post_part, transaction,
-    transaction_id, transaction_name, transaction_state,
+    forwarded_to, forwarding_id, involves, leg_details, new_transaction, omitted_leg, post_part,
+    transaction, transaction_id, transaction_name, transaction_state,
 };
 pub use transfers::{LegView, TransferView, transfer_id, transfer_state};
 pub use treasury::{assets, overdraft_caps};

@@ -73,9 +73,12 @@ enum Command {
         /// Amount to post, divided among the legs in proportion. They must all have the same payer
         #[arg(long, value_name = "AMOUNT", conflicts_with = "legs")]
         amount: Option<String>,
-        /// Amount to post of one leg, as INDEX:AMOUNT:DEBIT:CREDIT, or 0:AMOUNT if it is the only one. Legs count from 0. Repeat for more legs; the others post nothing
+        /// Amount to post of one leg, as INDEX:AMOUNT:DEBIT:CREDIT, or 0:AMOUNT if it is the only one. Legs count from 0. Repeat it for every leg
         #[arg(long = "leg", value_name = "LEG")]
         legs: Vec<String>,
+        /// Post nothing of the legs that --leg does not name
+        #[arg(long, requires = "legs")]
+        release_other_legs: bool,
     },
     /// Release a held transaction
     #[command(after_help = "Example:\n  paycore transaction void tr_0-1042-3")]
@@ -194,7 +197,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             };
             create(new.exchange(exchange), options, &context)
         }
-        Command::Post { change, amount, legs } => post(change, amount.as_deref(), legs, &context),
+        Command::Post { change, amount, legs, release_other_legs } => {
+            let what = NewPost::default();
+            let what = if *release_other_legs { what.release_other_legs() } else { what };
+            post(change, what, amount.as_deref(), legs, &context)
+        }
         Command::Void(Change { key, target }) => app::block_on(async {
             let sent = context.send(Request::void_transaction(target.id), None, key).await?;
             context.screen().show(&view::written("voided", target.id, &sent, &context).await)
@@ -248,6 +255,7 @@ fn create(new: NewTransaction, options: &Options, context: &CliContext<'_>) -> R
 
 fn post(
     change: &Change,
+    what: NewPost,
     amount: Option<&str>,
     legs: &[String],
     context: &CliContext<'_>,
@@ -263,8 +271,7 @@ fn post(
             let codes: Vec<_> = amounts.map(|it| it.currency_code.as_str()).collect();
             portion = Portion::read(amount, legs, &codes, context)?;
         }
-        let what =
-            portion.add_to(NewPost::default(), NewPost::amount, NewPost::leg, NewPost::leg_between);
+        let what = portion.add_to(what, NewPost::amount, NewPost::leg, NewPost::leg_between);
         let request = Request::post_transaction(id, what);
         let sent =
             context.send(request, portion.currency(), &change.key).await.map_err(with_leg_hint)?;

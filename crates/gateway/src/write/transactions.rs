@@ -110,7 +110,7 @@ impl Resolver<'_> {
         &self,
         request: &v1::PostTransactionRequest,
     ) -> Result<Intent, WriteError> {
-        let v1::PostTransactionRequest { idempotency_key: key, name, amount, legs } = request;
+        let v1::PostTransactionRequest { idempotency_key: key, name, amount, legs, .. } = request;
         let (tenant, shards) = (self.grant.tenant, self.router.shards());
         let mut intent =
             convert::end_transaction(TransactionAction::Post, key, name, tenant, shards)?;
@@ -122,6 +122,12 @@ impl Resolver<'_> {
             intent = convert::post_part(request, &held, context, shards)?;
             let indexes = BareIndexes::of_post(request);
             self.reads.check_indexes(context, indexes, held.len(), &intent, self.deadline).await?;
+            // A key keeps the outcome that it has (A4).
+            if let Some(refusal) = convert::omitted_leg(request, held.len())
+                && !self.reads.is_known(&intent.request.scoped_key(), self.deadline).await?
+            {
+                return Err(refusal.into());
+            }
         }
         Ok(intent)
     }

@@ -102,6 +102,19 @@ pub fn post_part(
     end_transaction(action, &request.idempotency_key, &request.name, context.tenant, shards)
 }
 
+/// The refusal of a post that leaves out one of the `held` legs without saying so. Its payee could not be paid later.
+#[must_use]
+pub fn omitted_leg(request: &v1::PostTransactionRequest, held: usize) -> Option<Refusal> {
+    if request.legs.is_empty() || request.release_other_legs {
+        return None;
+    }
+    let omitted = (0..).take(held).find(|leg| request.legs.iter().all(|it| it.leg != *leg))?;
+    let why = format!(
+        "leaves out leg {omitted}; name every leg, or set `release_other_legs` to post nothing of the others"
+    );
+    Some(Refusal::field("legs", why))
+}
+
 /// The API's view of a transaction. `reversals` must be newest first.
 #[must_use]
 pub fn transaction(

@@ -83,5 +83,8 @@ pub(in crate::commands) fn with_leg_hint(failure: Failure) -> Failure {
             "find the leg with `paycore transaction show`, and write --leg INDEX:AMOUNT:DEBIT:CREDIT",
         );
     }
+    if failure.message().contains("`release_other_legs`") {
+        return failure.with_hint("give --leg for every leg, or add --release-other-legs");
+    }
     failure
 }

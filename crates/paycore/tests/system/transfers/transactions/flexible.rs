@@ -50,7 +50,7 @@ fn post_a_part(http: &Http<'_>, buyer: &str, shop: &str) -> String {
     let too_much = http.post(&format!("{name}:post"), "much", &json!({"amount": cny(106)})).1;
     assert_eq!(too_much["code"], "HOLD_EXCEEDED");
     assert_eq!(http.post(&format!("{name}:post"), "none", &json!({"legs": []})).0, 400);
-    let mut part = json!({"legs": [leg(60)]});
+    let mut part = json!({"legs": [leg(60)], "release_other_legs": true});
     part["legs"][0]["leg"] = json!(1);
     batch(json!([{"idempotency_key": "part", "name": name, "post_transaction": part}]));
     let again =
@@ -109,7 +109,10 @@ fn in_a_session(cluster: &Cluster, tenant: &Tenant) {
     let first = read.legs[0].debit_account.trim_start_matches("accounts/").parse().unwrap();
     let second = if first == buyer { other } else { buyer };
     let ends = [
-        Request::post_transaction(held, NewPost::default().leg_between(0, first, second, money(4))),
+        Request::post_transaction(
+            held,
+            NewPost::default().release_other_legs().leg_between(0, first, second, money(4)),
+        ),
         Request::reverse_transaction(paid, &NewReversal::default()),
     ];
     for result in frame(&Tenant::new(cluster, 7, &[account(0, 25)]), &ends) {

@@ -32,7 +32,10 @@ pub(super) fn check(cluster: &Cluster) {
     let swept = create("gap", json!({"legs": [to_shop, leg(&empty, &shop, true), to_courier]}));
     let in_part =
         create("gap-held", json!({"legs": [to_shop, to_shop, to_courier], "ttl_ms": 3_600_000}));
-    let part = json!({"legs": [at(0, &shop, 8), at(2, &courier, 8)]});
+    let mut part = json!({"legs": [at(0, &shop, 8), at(2, &courier, 8)]});
+    let (status, refusal) = http.post(&format!("{in_part}:post"), "part", &part);
+    assert!(status == 400 && refusal.to_string().contains("leaves out leg 1"), "{refusal}");
+    part["release_other_legs"] = json!(true);
     assert_eq!(http.post(&format!("{in_part}:post"), "part", &part).0, 200);
     let shares = [share(&shop, "79"), share(&empty, "1"), share(&courier, "20")];
     let split = json!({"debit_account": buyer, "amount": cny(20), "shares": shares});
@@ -67,6 +70,8 @@ pub(super) fn check(cluster: &Cluster) {
     assert_refused(&format!("{held}:post"), &bare(1), "is ambiguous");
     let (_, _, told) = cluster.run(&format!("transaction post {held} --leg 1:0.02"));
     assert!(told.contains("INDEX:AMOUNT:DEBIT:CREDIT"), "{told}");
-    let posted = cluster.json(&format!("transaction post {held} --leg 1:0.02:{buyer}:{courier}"));
+    let post = format!("transaction post {held} --leg 1:0.02:{buyer}:{courier}");
+    assert!(cluster.run(&post).2.contains("add --release-other-legs"));
+    let posted = cluster.json(&format!("{post} --release-other-legs"));
     assert_eq!(posted["transaction"]["legs"][0]["credit_account"], format!("accounts/{courier}"));
 }
