@@ -36,6 +36,11 @@ impl AmountReader {
         Self { units }
     }
 
+    /// Whether a cell is empty, or names this currency.
+    pub(crate) fn is_own_unit(&self, cell: &str) -> bool {
+        cell.is_empty() || self.units.contains(&fold(cell))
+    }
+
     pub(crate) fn read(&self, cell: &str) -> Readings {
         let folded = fold(cell);
         let (text, is_negative_outside) = without_sign(&folded);

@@ -46,6 +46,8 @@ pub enum BadRow {
         "{column} is `{found}`, but the file's decimal mark is a {mark}; correct it, or set --decimal"
     )]
     OtherMark { column: ColumnName, found: String, mark: &'static str },
+    #[error("{column} is `{found}`, not {currency}; use one file for each currency")]
+    OtherCurrency { column: ColumnName, found: String, currency: &'static str },
     #[error("{0} is negative")]
     Negative(ColumnName),
     #[error("{column} has {found} decimals; round it to {allowed}")]
@@ -75,6 +77,7 @@ impl BadRow {
             Self::NoDate { .. } => "NO_DATE",
             Self::Rounded { .. } => "ROUNDED_NUMBER",
             Self::NoAmount { .. } | Self::OtherMark { .. } => "NO_AMOUNT",
+            Self::OtherCurrency { .. } => "OTHER_CURRENCY",
             Self::Negative(_) => "NEGATIVE_AMOUNT",
             Self::Decimals { .. } => "TOO_MANY_DECIMALS",
             Self::Zero(_) => "ZERO_AMOUNT",
@@ -96,6 +99,7 @@ impl BadRow {
             | Self::Rounded { column, .. }
             | Self::NoAmount { column, .. }
             | Self::OtherMark { column, .. }
+            | Self::OtherCurrency { column, .. }
             | Self::Negative(column)
             | Self::Decimals { column, .. }
             | Self::Zero(column)

@@ -10,7 +10,7 @@ use crate::amount::{AmountReader, Readings, is_digits};
 use crate::bad_row::{BadRow, ColumnName, shown};
 use crate::options::{DecimalMark, Delimiter, HiddenRows, TotalsRow};
 use crate::reader::{Format, Table};
-use crate::record::{Record, is_scientific};
+use crate::record::{Record, fold, is_scientific};
 use crate::totals::{Largest, Subtotals, is_label, mentions_a_total, names_a_total};
 
 /// Whether the text's bytes are also common characters of GB18030, which are two bytes from 0xA1 on, and it is no Latin word.
@@ -48,7 +48,18 @@ pub struct Payment {
     pub mark: Option<DecimalMark>,
 }
 
+/// Folded titles of a column of currencies.
+const CURRENCY_TITLES: [&str; 7] =
+    ["currency", "currency code", "currency_code", "ccy", "币种", "币别", "货币"];
+
 impl Table<'_> {
+    /// The columns whose title says that they hold a currency.
+    pub fn currency_columns(&self) -> Vec<ColumnName> {
+        let titled = self.titles().iter().zip(1..);
+        let found = titled.filter(|(title, _)| CURRENCY_TITLES.contains(&fold(title).as_str()));
+        found.map(|(title, number)| ColumnName { number, name: Some(title.clone()) }).collect()
+    }
+
     /// Reads every row except a totals row and the notes below it, and returns a description of
     /// what was detected. The totals row is checked last, so pay nothing before this returns.
     ///
@@ -135,6 +146,8 @@ struct Survey<'a> {
     table: &'a Table<'a>,
     columns: &'a PaymentColumns,
     amounts: AmountReader,
+    /// The columns that state a row's currency, although the caller names one for the whole file.
+    currencies: Vec<ColumnName>,
     mark: Option<DecimalMark>,
     /// Fields of the narrowest row that reaches the amount.
     fields_min: usize,
@@ -150,6 +163,7 @@ impl<'a> Survey<'a> {
             table,
             columns,
             amounts,
+            currencies: table.currency_columns(),
             mark: table.options.decimal,
             fields_min: usize::MAX,
             last_row: 0,
@@ -179,9 +193,6 @@ impl<'a> Survey<'a> {
             match (point, comma) {
                 (Some(_), None) => has_point = true,
                 (None, Some(_)) => has_comma = true,
-                // In a currency with three decimals, `1.234` is the plain form.
-                (Some(point), Some(_))
-                    if (1..=columns.currency.exponent()).contains(&point.scale()) => {}
                 (Some(point), Some(comma)) if point != comma && ambiguous.is_none() => {
                     ambiguous = Some(survey.ambiguity(&record, point, comma));
                 }
@@ -342,6 +353,14 @@ impl<'a> Survey<'a> {
         let value = value?;
         self.columns.names.iter().try_for_each(|column| record.check_name(column))?;
         let (column, currency) = (|| self.columns.amount.clone(), self.columns.currency);
+        let is_other = |it: &&ColumnName| !self.amounts.is_own_unit(record.cell(it.index()));
+        if let Some(other) = self.currencies.iter().find(is_other) {
+            return Err(BadRow::OtherCurrency {
+                column: other.clone(),
+                found: shown(record.cell(other.index())),
+                currency: currency.code(),
+            });
+        }
         let (decimals, allowed) = (value.scale(), currency.exponent());
         if value.is_sign_negative() {
             return Err(BadRow::Negative(column()));

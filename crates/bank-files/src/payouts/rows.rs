@@ -52,7 +52,7 @@ pub fn read_payouts(
         table.titles().iter().any(|it| fold(it) == title).then(|| column(title)).transpose()
     };
     let names = [column("id")?, column("payer")?, column("name")?, column("bank_account")?];
-    let (bic, memo, currency) = (optional("bic")?, optional("memo")?, optional("currency")?);
+    let (bic, memo) = (optional("bic")?, optional("memo")?);
     let address = ADDRESS.map(optional).into_iter().collect::<Result<Vec<_>, _>>()?;
     let columns = PaymentColumns {
         amount: column("amount")?,
@@ -73,16 +73,9 @@ pub fn read_payouts(
                 .unwrap_or_default()
         };
         let [id, payer, name, account] = names.each_ref().map(Some).map(cell);
-        let [bic, memo, currency] = [&bic, &memo, &currency].map(Option::as_ref).map(cell);
+        let [bic, memo] = [&bic, &memo].map(Option::as_ref).map(cell);
         if rows.len() == ROWS_MAX {
             return Err(refuse(format!("the file has more than {ROWS_MAX} payouts")));
-        }
-        if !currency.is_empty() && !currency.eq_ignore_ascii_case(mirror.currency.code()) {
-            return Err(refuse(format!(
-                "currency `{}` is not {}",
-                shown(&currency),
-                mirror.currency
-            )));
         }
         check_text("id", &id, 64).map_err(refuse)?;
         let other_readings =

@@ -16,6 +16,7 @@ mod limits;
 mod payroll;
 mod saved;
 mod tables;
+mod units;
 mod workbooks;
 
 use serde_json::Value;

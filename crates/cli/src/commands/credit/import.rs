@@ -45,6 +45,9 @@ pub(super) struct Args {
     /// How to read dates that end with the year, such as 01/02/2027
     #[arg(long, value_enum, value_name = "ORDER")]
     pub(super) date_order: Option<DateOrder>,
+    /// Title of a column that is no part of a loan's terms. Repeat it for each
+    #[arg(long = "ignore-column", value_name = "TITLE")]
+    pub(super) ignored_columns: Vec<String>,
     /// Check the file and show its totals, but import nothing
     #[arg(long)]
     dry_run: bool,

@@ -70,12 +70,7 @@ pub(super) fn read(
     let (screen, source) = (context.screen(), Source::open(&args.file, FILE_BYTES_MAX)?);
     let table = Table::open(&source, &args.format, &Layout::titled(&REQUIRED))?;
     let columns = Columns::find(&table, args)?;
-    let is_known = |title: &str| REQUIRED.iter().chain(&OPTIONAL).any(|it| *it == fold(title));
-    let unknown = table.titles().iter().filter(|title| !title.is_empty() && !is_known(title));
-    let unknown: Vec<_> = unknown.take(12).map(|title| shown(title)).collect();
-    if !unknown.is_empty() {
-        screen.warn(format_args!("{source}: these columns are ignored: {}", unknown.join(", ")));
-    }
+    check_titles(&table, &source, &args.ignored_columns)?;
     table.check_sheets()?;
     let [id, account, principal, ..] = columns.required.clone();
     // A totals row has no start date, so it cannot be mistaken for a loan.
@@ -118,6 +113,23 @@ pub(super) fn read(
     }
     screen.say(format_args!("read as {detected}"));
     Ok(loans)
+}
+
+/// Refuses a column that is not understood. If it was meant as an optional one, the loans would get that one's default for good.
+fn check_titles(table: &Table<'_>, source: &Source<'_>, ignored: &[String]) -> Result<(), Failure> {
+    let currencies = table.currency_columns().into_iter().filter_map(|column| column.name);
+    let own = REQUIRED.into_iter().chain(OPTIONAL).chain([""]).map(str::to_owned);
+    let known: Vec<_> = own.chain(currencies).chain(ignored.to_vec()).map(|it| fold(&it)).collect();
+    let Some(title) = table.titles().iter().find(|title| !known.contains(&fold(title))) else {
+        return Ok(());
+    };
+    Err(source.error(
+        format!("the column `{}` is not known", shown(title)),
+        format!(
+            "rename it to one of {}, or pass --ignore-column with its title",
+            OPTIONAL.join(", ")
+        ),
+    ))
 }
 
 impl<'a> Columns<'a> {

@@ -59,6 +59,11 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
         assert!(errors.lines().any(said), "row {row}: {errors}");
     }
 
+    scene.write_loans(&format!("{}\n{LOANS}", HEADER.replace("arrears", "overdue")));
+    let (_, _, errors) = scene.cluster.run("credit import loans.csv --currency CNY --dry-run");
+    assert!(errors.contains("the column `overdue` is not known"), "{errors}");
+    assert_eq!(scene.import("--dry-run --ignore-column Overdue")["imported"], 2);
+
     scene.write_loans(&format!("{HEADER}\n{LOANS}"));
     for flags in ["--dry-run", ""] {
         let done = scene.import(flags);
