@@ -139,11 +139,6 @@ impl Aliases {
         own.parent().unwrap_or(&own).join(file)
     }
 
-    /// The context's endpoint, if `key` is the context's API key.
-    pub fn endpoint_of(&self, key: &Secret) -> Option<&str> {
-        self.kept.endpoint.as_deref().filter(|_| self.kept.api_key.as_ref() == Some(key))
-    }
-
     pub fn path(&self) -> &Path {
         &self.path
     }

@@ -78,6 +78,11 @@ impl Invocation {
         Ok(Self { screen, settings, layers, connection, unanswered, context })
     }
 
+    /// The value of `--context`.
+    pub fn context_flag(&self) -> Option<&str> {
+        self.context.as_deref()
+    }
+
     pub fn aliases(&self) -> Result<Aliases, Failure> {
         Aliases::open(named_context(self.context.as_deref())?.map_or_else(context::path, Ok)?)
     }

@@ -123,7 +123,11 @@ impl Layers {
         found
     }
 
-    pub(crate) fn is_from_variable(&self, key: &str) -> bool {
+    pub fn is_from_file(&self, key: &str) -> bool {
+        matches!(self.origin(key), Origin::File(_))
+    }
+
+    pub fn is_from_variable(&self, key: &str) -> bool {
         matches!(self.origin(key), Origin::Variable(_))
     }
 

@@ -8,11 +8,12 @@ use client::{Account, AccountId, Client, Freshness, Money, Posted, Request, Subj
 use ledger::{Blocker, Currency, Rejection};
 use serde::Serialize;
 
+use super::own_endpoint::check_endpoint;
 use super::resolver::Resolver;
 use app::Invocation;
 use app::context::Aliases;
 use app::exit::Failure;
-use app::options::{Credentials, KeyArg, urls_of};
+use app::options::{Credentials, KeyArg};
 use app::output::{Screen, time};
 
 /// The timeout for reading balances to show with a result. It is short, so that it does not hold up
@@ -41,23 +42,11 @@ pub(super) struct Sent {
     pub(super) client: Client,
 }
 
-fn is_listed(url: &str, endpoint: &str) -> bool {
-    urls_of(endpoint).any(|listed| listed.trim_end_matches('/') == url.trim_end_matches('/'))
-}
-
 impl<'a> CliContext<'a> {
     /// Reads the context file, without connecting yet.
     pub(super) fn new(invocation: &'a Invocation) -> Result<Self, Failure> {
         let (aliases, client) = (invocation.aliases()?, &invocation.settings.client);
-        if let Some(own) = client.api_key.as_ref().and_then(|key| aliases.endpoint_of(key))
-            && !urls_of(&client.endpoint).all(|url| is_listed(url, own))
-        {
-            invocation.screen.warn(format_args!(
-                "the API key that {} keeps for {own} is sent to {}; pass --context or set PAYCORE_CONTEXT for another cluster",
-                aliases.path().display(),
-                client.endpoint
-            ));
-        }
+        check_endpoint(invocation, &aliases)?;
         Ok(Self { invocation, resolver: Resolver::new(client.clone(), aliases) })
     }
 

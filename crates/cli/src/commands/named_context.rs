@@ -15,7 +15,7 @@ use app::output::{Paint, Show};
 /// Name several clusters, and switch between them
 ///
 /// A context holds a cluster's endpoint, CA, API key and topology. Commands use the one named by --context, or else the
-/// file in PAYCORE_CONTEXT, or else the current one. Other variables and flags override a context's values.
+/// file in PAYCORE_CONTEXT, or else the current one.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]

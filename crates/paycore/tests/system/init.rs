@@ -240,6 +240,13 @@ fn a_context_is_selected_by_flag_variable_or_choice() {
     assert_eq!(as_a_cron_job("config show"), Some(64), "it follows no switch by hand");
     assert_eq!(as_a_cron_job("config show --context two"), Some(0));
     fails(&shell, "cluster status", (78, "`three` has no topology"));
+    // 0.0.0.0 is no loopback address, but reaches this listener.
+    let stranger = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("https://0.0.0.0:{}", stranger.local_addr().unwrap().port());
+    fails(&shell, &format!("audit -e {url} --ca local/certs/ca.pem"), (78, "is not sent to"));
+    let mut leftover = shell.paycore("audit --context three");
+    let leftover = leftover.env("PAYCORE__CLIENT__ENDPOINT", url).output().unwrap();
+    assert!(String::from_utf8(leftover.stderr).unwrap().contains("unset the variable"));
     fails(&shell, "config show --context tree", (78, "no context `tree`"));
     fails(&shell, "context use ../two", (64, "not a valid context name"));
     succeeds(&shell, "context remove three");

@@ -118,10 +118,6 @@ fn a_local_alias_belongs_to_one_cluster_and_tenant() {
     for (at, opened) in places.iter().zip(opened) {
         assert_eq!(opened["account"], home.id(&format!("acc_own {at}")));
     }
-
-    home.write(CONTEXT, format!("endpoint = 'http://{}'\napi_key = 'pk_1'\n", home.0.endpoint));
-    let warns = |at: &str| home.0.run(&format!("balance {id} {at}")).2.contains("is sent to");
-    assert_eq!([warns(""), warns(&there)], [false, true]);
 }
 
 #[test]
