@@ -198,9 +198,12 @@ struct Limit {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Daily limit, such as 5000.00; omit it to return to the limit of the customer's level
+    /// Daily limit, such as 5000.00
     #[arg(value_name = "AMOUNT")]
     amount: Option<String>,
+    /// Return to the limit of the customer's level
+    #[arg(long, conflicts_with = "amount")]
+    remove: bool,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -326,6 +329,10 @@ fn list(args: &List, context: &CliContext<'_>) -> Result<(), Failure> {
 }
 
 fn set_limit(args: &Limit, context: &CliContext<'_>) -> Result<(), Failure> {
+    if args.amount.is_none() && !args.remove {
+        return Err(Failure::usage("add the AMOUNT of the new limit, or --remove")
+            .with_hint("`paycore customer show` shows the limit"));
+    }
     let account = context.account(&args.account)?;
     let currency = currency_of(context, account)?;
     let amount = args.amount.as_deref().map(|amount| read_money(amount, currency.code()));

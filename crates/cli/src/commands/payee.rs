@@ -42,8 +42,11 @@ enum Command {
     Handle {
         /// Account alias or id
         account: String,
-        /// Phone number or handle, unique in the tenant; an empty one removes it
-        handle: String,
+        /// Phone number or handle, unique in the tenant
+        handle: Option<String>,
+        /// Remove the wallet's handle
+        #[arg(long, conflicts_with = "handle")]
+        remove: bool,
         #[command(flatten)]
         key: KeyArg,
     },
@@ -76,7 +79,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 client.set_payee(&request).await
             })
         }
-        Command::Handle { account, handle, key } => {
+        Command::Handle { account, handle, remove, key } => {
+            let handle = handle.as_deref().unwrap_or_default();
+            if handle.is_empty() && !remove {
+                return Err(Failure::usage("HANDLE is empty; give a handle, or add --remove"));
+            }
             let account = context.account(account)?;
             context.change(key, |client, key| async move {
                 client.set_handle(account, handle, &key).await

@@ -32,7 +32,7 @@ enum Command {
 
 /// Set the most that a tenant's overdraft limits may add up to, or that it may lend
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  paycore treasury cap 7 50000.00 --currency CNY")]
+#[command(after_help = "Example:\n  paycore treasury cap 7 50000.00 --currency CNY --overdraft")]
 struct Cap {
     /// The tenant's number; 0 is the operator
     #[arg(value_name = "TENANT")]
@@ -43,6 +43,9 @@ struct Cap {
     /// ISO 4217 currency code
     #[arg(long, value_name = "CODE")]
     currency: String,
+    /// Set the cap on the sum of the tenant's overdraft limits. It is the operator's only cap
+    #[arg(long, conflicts_with = "lending")]
+    overdraft: bool,
     /// Set the cap on what the tenant's credit lines have out. 0 stops new lending
     #[arg(long)]
     lending: bool,
@@ -87,7 +90,12 @@ struct Payout {
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {
-        Command::Cap(Cap { number, amount, currency, lending, key }) => {
+        Command::Cap(Cap { number, amount, currency, overdraft, lending, key }) => {
+            if !overdraft && !lending && *number != 0 {
+                return Err(Failure::usage(format!(
+                    "tenant {number} has two caps; add --overdraft or --lending"
+                )));
+            }
             let currency = read_currency(currency)?;
             let cap = read_bound(amount, currency)?;
             let set = context.change(key, |client: Client, key| async move {

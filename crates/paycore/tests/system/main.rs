@@ -51,6 +51,7 @@ mod manual;
 mod name_server;
 mod node_threads;
 mod object_store;
+mod omissions;
 mod onboarding;
 mod operations;
 mod operator_slips;

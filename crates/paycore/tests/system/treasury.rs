@@ -127,7 +127,7 @@ fn only_the_operator_grants_and_pays_out_and_racing_payouts_stop_at_the_income()
         operator(format!("charge settle {charge}"));
     }
     for words in [
-        "treasury cap 7 1.00 --currency CNY".to_owned(),
+        "treasury cap 7 1.00 --currency CNY --overdraft".to_owned(),
         format!("treasury fee {payer} --ppm 0"),
         format!("treasury payout {payer} 0.01 --currency CNY"),
     ] {

@@ -1,7 +1,7 @@
 //! `paycore card plan`, `cancel-plan` and `share-reminder`.
 
 use app::exit::Failure;
-use client::{AccountId, CardId, CardRequest};
+use client::{AccountId, CardDetails, CardId, CardRequest, Freshness, PlanEntryState};
 use products::BusinessDate;
 
 use super::{One, change_card, currency_of, find, read_time};
@@ -10,7 +10,7 @@ use crate::commands::password::Password;
 
 /// Plan several dated repayments of a card
 ///
-/// Replaces the card's earlier plan, and leaves its autopay alone. `paycore card list` shows the state of each entry.
+/// A card has one plan, so list all its dates. `paycore card list` shows the state of each entry.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore card plan acc_lin visa 2027-01-08=600.00 2027-01-22=400.00"
@@ -27,6 +27,9 @@ pub(super) struct Plan {
     /// Pay from this card instead of the balance, at the fee in force on each day
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
+    /// Cancel the scheduled repayments whose dates are not listed. Without it, leaving one out is refused
+    #[arg(long)]
+    replace: bool,
     #[command(flatten)]
     password: Password,
 }
@@ -39,9 +42,12 @@ pub(super) struct Plan {
 pub(super) struct Share {
     #[command(flatten)]
     pub(super) one: One,
-    /// Up to four accounts, which replace the earlier ones
+    /// Up to four accounts
     #[arg(value_name = "WITH", required_unless_present = "stop")]
     with: Vec<String>,
+    /// Stop sharing with the accounts that are not listed. Without it, leaving one out is refused
+    #[arg(long)]
+    replace: bool,
     /// Stop sharing
     #[arg(long, conflicts_with = "with")]
     stop: bool,
@@ -54,6 +60,13 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     let (currency, (hour, minute)) = (currency_of(context, account)?, args.at);
     let ms = u64::from(hour.saturating_mul(60).saturating_add(minute)).saturating_mul(60_000);
     app::block_on(async { Ok(context.connect().await?.day_offset().await?) })?.adopt();
+    if !args.replace {
+        let plan = details((account, card), context)?.into_iter().flat_map(|card| card.plan);
+        let scheduled = plan.filter(|entry| matches!(entry.state, PlanEntryState::Scheduled(_)));
+        let dates = scheduled.map(|entry| BusinessDate::at(entry.at));
+        let omitted = dates.filter(|date| args.entries.iter().all(|(listed, _)| listed != date));
+        check_none_omitted("the card's plan also has repayments on", omitted)?;
+    }
     let entries = args.entries.iter().map(|(date, amount)| {
         read_money(amount, currency.code()).map(|amount| (date.start().plus_ms(ms), amount))
     });
@@ -70,13 +83,43 @@ pub(super) fn cancel(args: &One, context: &CliContext<'_>) -> Result<(), Failure
 }
 
 pub(super) fn share(
-    Share { one, with, stop }: &Share,
+    Share { one, with, replace, stop }: &Share,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     let card = resolve(&one.account, &one.card, context)?;
-    let accounts: Result<Vec<_>, _> = with.iter().map(|name| context.account(name)).collect();
+    let accounts = with.iter().map(|name| context.account(name)).collect::<Result<Vec<_>, _>>()?;
+    if !replace && !stop {
+        let shared = details(card, context)?.into_iter().flat_map(|card| card.reminder_accounts);
+        let omitted = shared.filter(|account| !accounts.contains(account));
+        check_none_omitted("the reminders are also shared with", omitted)?;
+    }
     let what = if *stop { "stopped" } else { "shared" };
-    change_card(what, CardRequest::share_reminder(card, accounts?), &one.key, context)
+    change_card(what, CardRequest::share_reminder(card, accounts), &one.key, context)
+}
+
+fn details(
+    (account, card): (AccountId, CardId),
+    context: &CliContext<'_>,
+) -> Result<Option<CardDetails>, Failure> {
+    app::block_on(async {
+        let client = context.connect().await?;
+        let (_, cards) = client.customer_cards(account, Freshness::Linearizable).await?;
+        Ok(cards.bound.into_iter().find(|bound| bound.card.id == card))
+    })
+}
+
+fn check_none_omitted(
+    what: &str,
+    omitted: impl Iterator<Item = impl ToString>,
+) -> Result<(), Failure> {
+    let omitted: Vec<String> = omitted.map(|it| it.to_string()).collect();
+    if omitted.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::usage(format!(
+        "{what} {}; list them too, or add --replace to drop them",
+        omitted.join(", ")
+    )))
 }
 
 pub(super) fn resolve(

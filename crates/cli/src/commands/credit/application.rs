@@ -78,15 +78,18 @@ pub(super) enum Command {
     },
     /// Withdraw a mark of the credit record, or correct its amount. Needs --reason (lender only)
     #[command(
-        after_help = "Example:\n  paycore credit amend acc_lin mk_1a2f3c0d400-39-2 --reason 'The bank was late'"
+        after_help = "Example:\n  paycore credit amend acc_lin mk_1a2f3c0d400-39-2 --withdraw --reason 'The bank was late'"
     )]
     Amend {
         /// The mark's id in `paycore credit record`
         #[arg(index = 2)]
         mark: String,
-        /// Correct the mark to this amount instead of withdrawing it
+        /// Correct the mark to this amount
         #[arg(long, value_name = "AMOUNT")]
         amount: Option<String>,
+        /// Withdraw the mark
+        #[arg(long, conflicts_with = "amount")]
+        withdraw: bool,
         #[command(flatten)]
         on: Change,
     },
@@ -136,7 +139,10 @@ impl Command {
                     screen.show(&view(&sent.client.credit_application(name).await?))
                 })
             }
-            Self::Amend { mark, amount: corrected, on } => {
+            Self::Amend { amount: None, withdraw: false, .. } => {
+                Err(Failure::usage("add --amount to correct the mark, or --withdraw"))
+            }
+            Self::Amend { mark, amount: corrected, on, .. } => {
                 let reason = context.credentials().reason.as_ref();
                 let reason = reason.ok_or_else(|| {
                     Failure::usage("add --reason, which says why the mark is wrong")
@@ -189,6 +195,7 @@ fn find(
     state: Option<CreditApplicationState>,
     context: &CliContext<'_>,
 ) -> Result<String, Failure> {
+    let is_guess = state.is_some() && line.product.is_none();
     let line = line.id(context)?;
     let account: AccountId = line.account;
     if let Some(given) = given {
@@ -196,6 +203,11 @@ fn find(
     }
     let query = client::ListQuery::default();
     let page = ask(context, async |it| it.credit_applications(Some(account), state, &query).await)?;
+    if is_guess && page.items.len() > 1 {
+        return Err(Failure::usage(
+            "the account has several referred applications; add --product, or the ID of one",
+        ));
+    }
     let found = page.items.into_iter().find(|it| it.product == line.product);
     found.map(|it| it.name).ok_or_else(|| {
         let which = if state.is_some() { "referred application" } else { "application" };

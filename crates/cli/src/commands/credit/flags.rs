@@ -2,12 +2,15 @@
 
 use app::exit::Failure;
 use app::options::KeyArg;
+use client::ListQuery;
 use client::credit::{self, Instalments, LineId};
 use products::Rate;
 use products::credit::DayCount;
 use products::tables::PAY_LATER;
 
 use super::quote::{named, percent};
+use super::read::ask;
+use crate::commands::api_view;
 use crate::commands::bank_result::WaitArg;
 use crate::commands::context::CliContext;
 
@@ -16,14 +19,43 @@ pub(super) struct Line {
     /// Borrower's account alias or id
     #[arg(value_name = "ACCOUNT", index = 1)]
     account: String,
-    /// The line's product: pay-later, cash-loan, or a published one
-    #[arg(long, value_name = "NAME", default_value = PAY_LATER)]
-    product: String,
+    /// The line's product: pay-later, cash-loan, or a published one. Required to change one of several lines [default: pay-later]
+    #[arg(long, value_name = "NAME")]
+    pub(super) product: Option<String>,
 }
 
 impl Line {
     pub(super) fn id(&self, context: &CliContext<'_>) -> Result<LineId, Failure> {
-        Ok(LineId::new(context.account(&self.account)?, &self.product))
+        Ok(LineId::new(
+            context.account(&self.account)?,
+            self.product.as_deref().unwrap_or(PAY_LATER),
+        ))
+    }
+
+    /// Like [`Self::id`], but refuses to choose among several lines.
+    pub(super) fn sole(&self, context: &CliContext<'_>) -> Result<LineId, Failure> {
+        let line = self.id(context)?;
+        if self.product.is_some() {
+            return Ok(line);
+        }
+        let names = ask(context, async |client| {
+            let (mut names, mut query) = (Vec::new(), ListQuery::default());
+            loop {
+                let page = client.credit_lines(Some(line.account), None, &query).await?;
+                names.extend(page.items.into_iter().map(|line| line.name));
+                let Some(cursor) = page.next_cursor else { return Ok(names) };
+                query = query.cursor(cursor);
+            }
+        })?;
+        if names.len() > 1 {
+            let products: Vec<&str> = names.iter().map(|name| api_view::id(name)).collect();
+            return Err(Failure::usage(format!(
+                "{} has several lines ({}); add --product",
+                self.account,
+                products.join(", ")
+            )));
+        }
+        Ok(line)
     }
 }
 

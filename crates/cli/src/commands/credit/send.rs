@@ -15,7 +15,11 @@ use crate::commands::views::Done;
 
 pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Failure> {
     let (flags, is_quote) = command.flags();
-    let line = &flags.line.id(context)?;
+    let line = &if matches!(command, Command::Open { .. } | Command::Pay { .. }) {
+        flags.line.id(context)?
+    } else {
+        flags.line.sole(context)?
+    };
     let wallet = async |client: Client| client.account(line.account, Freshness::Linearizable).await;
     let code = match &flags.currency {
         Some(code) => code,

@@ -183,7 +183,7 @@ pub(super) struct Lines {
 pub(super) struct Priced {
     #[command(flatten)]
     pub(super) lines: Lines,
-    /// The total, to check the lines against; 0 without items [default: the items less the discounts]
+    /// The total, to check the lines against. Required without --item [default: the items less the discounts]
     #[arg(long, value_name = "AMOUNT", required_unless_present = "items")]
     pub(super) total: Option<String>,
     #[command(flatten)]

@@ -22,7 +22,7 @@ impl Tenant {
     }
 
     pub(super) fn of(cluster: Cluster, number: &str) -> Self {
-        cluster.json(&format!("treasury cap {number} 90000 --currency EUR"));
+        cluster.json(&format!("treasury cap {number} 90000 --currency EUR --overdraft"));
         for (slot, rest) in [
             ("001", "acc_bank --kind external --limit 90000"),
             ("002", "acc_near"),

@@ -108,7 +108,7 @@ fn work_lists_show_what_is_open_with_its_deadline() {
         scene.json(&format!("score {call}"));
     }
     scene.json("clock advance --to 2027-02-20");
-    scene.json("credit request-restructuring me --periods 6 --reason ill");
+    scene.json("credit request-restructuring me --product pay-later --periods 6 --reason ill");
     let work = |words: &str| {
         let all = scene.json(&format!("credit work {words}"));
         let brief = |it: &Value| json!([it["kind"], it["since_date"], it["is_late"]]);
@@ -128,8 +128,8 @@ fn work_lists_show_what_is_open_with_its_deadline() {
     assert!(page.contains(BORROWER), "{page}");
 
     scene.json("score uphold me 1 --decision d-1");
-    scene.json(&format!("credit reject me {purchase} --reason delivered"));
-    scene.json("credit restructure me --periods 6");
+    scene.json(&format!("credit reject me {purchase} --product pay-later --reason delivered"));
+    scene.json("credit restructure me --product pay-later --periods 6");
     assert_eq!(work(""), json!([["application", "2027-01-15", true]]));
     scene.json("credit decide me --product cash-loan --limit 800 --decision d-2");
     assert_eq!(work(""), json!([]));

@@ -60,7 +60,8 @@ fn an_owners_wallets_share_their_cap_their_arrears_and_one_history() {
     let marks = || scene.json("credit record first")["data"].clone();
     let [overdue, granted] =
         [0, 1].map(|place| marks()[place]["name"].as_str().unwrap().to_owned());
-    scene.fails(&format!("credit amend first {granted} --reason typo"), "MARK_NOT_FOUND");
+    scene
+        .fails(&format!("credit amend first {granted} --withdraw --reason typo"), "MARK_NOT_FOUND");
     scene.json(&format!("credit amend first {overdue} --amount 600 --reason typo"));
     let amended = marks();
     assert_eq!((&amended[0]["amends"], &amended[1]["reason"]), (&json!(overdue), &json!("typo")));

@@ -94,6 +94,9 @@ fn a_charge_for_repaying_early_needs_a_quote(scene: &Scene) {
     scene.json("clock advance --to 2027-02-21");
     scene.json("credit open me --product dear --limit 500 --decision app-2");
     scene.json("credit pay me shop 30 --product dear --periods 3");
+    for change in ["write-off me", "forgive me 1 --reason goodwill", "repay me 1"] {
+        scene.fails(&format!("credit {change}"), "several lines");
+    }
     scene.fails("credit pay-off me --product dear", "charges for repaying early");
     let settle = "credit settle me 1 --product dear --idempotency-key s-1";
     scene.fails(settle, "charges for repaying early");

@@ -1,5 +1,6 @@
 //! The connection to NATS: servers, credentials and certificates.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -27,6 +28,9 @@ pub(super) struct Servers {
     /// Private key of --nats-cert, in PEM
     #[arg(long, value_name = "FILE", requires = "nats_cert")]
     nats_key: Option<PathBuf>,
+    /// Allow nats:// without TLS off loopback, such as inside a tunnel
+    #[arg(long)]
+    nats_plaintext: bool,
 }
 
 pub(super) struct Connection {
@@ -81,6 +85,10 @@ impl Servers {
             app::options::check_secret_argument("--nats-url", urls, "set NATS_URL")?;
         }
         let mut options = login(urls)?.name("paycore feed");
+        let has_tls = self.nats_ca.is_some() || self.nats_cert.is_some();
+        if !has_tls && !self.nats_plaintext {
+            check_not_exposed(urls)?;
+        }
         if let Some(path) = &self.nats_creds {
             options = options.credentials(&read("--nats-creds", path)?).map_err(|why| {
                 Failure::config(format!("--nats-creds {}: {why}", path.display()))
@@ -121,6 +129,20 @@ fn parse_urls(text: &str) -> Result<Vec<Url>, Failure> {
         Failure::usage("--nats-url is not a NATS URL or a list of them")
             .with_hint("write nats://127.0.0.1:4222, or nats://a:4222,nats://b:4222")
     })
+}
+
+/// Refuses a server to which the credentials and the events could go in plaintext.
+fn check_not_exposed(urls: &[Url]) -> Result<(), Failure> {
+    let Some(url) = urls.iter().find(|url| url.scheme() != "tls" && !is_on_loopback(url)) else {
+        return Ok(());
+    };
+    Err(Failure::usage(format!("--nats-url: {} has no TLS, and is not on loopback", address(url)))
+        .with_hint("write tls://, or add --nats-plaintext inside a tunnel"))
+}
+
+fn is_on_loopback(url: &Url) -> bool {
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 /// A URL without its credentials.
@@ -166,6 +188,13 @@ fn not_connected(addresses: &[String], why: &ConnectError) -> Interruption {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn plaintext_is_refused_off_loopback() {
+        let is_allowed = |text| check_not_exposed(&parse_urls(text).unwrap()).is_ok();
+        assert!(is_allowed("nats://127.0.0.1:1,nats://[::1]:1,nats://localhost,tls://a"));
+        assert!(!is_allowed("nats://t@a:1") && !is_allowed("tls://a,nats://10.0.0.1"));
+    }
 
     #[test]
     fn a_comma_separates_servers_but_not_a_password() {
