@@ -67,7 +67,7 @@ pub struct MetadataUpdate {
 }
 
 impl MetadataUpdate {
-    /// Replaces all of the account's metadata with these pairs.
+    /// Sets the account's metadata to these pairs. Leaving out a key that it has needs [`Self::removing_others`].
     #[must_use]
     pub fn new(
         account: AccountId,
@@ -77,8 +77,16 @@ impl MetadataUpdate {
             idempotency_key: crate::new_key(),
             name: account_name(account),
             metadata: metadata(pairs),
+            remove_others: false,
         };
         Self { message }
+    }
+
+    /// Removes the pairs that are not listed.
+    #[must_use]
+    pub const fn removing_others(mut self) -> Self {
+        self.message.remove_others = true;
+        self
     }
 
     /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.

@@ -117,8 +117,8 @@ impl Client {
         self.read(request).await
     }
 
-    /// Closes the tenant's books to back-dating, up to and including a past day. Passing an earlier
-    /// day than before reopens the days after it.
+    /// Closes the tenant's books to back-dating, up to and including a past day. An earlier
+    /// day than before is refused.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -126,6 +126,20 @@ impl Client {
         let message = v1::ClosePeriodRequest {
             idempotency_key: key.to_owned(),
             closed_through: through.to_string(),
+            reopen: false,
+        };
+        self.write(Call::of(&message)).await
+    }
+
+    /// Like [`Client::close_period`], but an earlier day than before reopens the days after it.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn reopen_period(&self, after: ValueDate, key: &str) -> Result<Posted, Error> {
+        let message = v1::ClosePeriodRequest {
+            idempotency_key: key.to_owned(),
+            closed_through: after.to_string(),
+            reopen: true,
         };
         self.write(Call::of(&message)).await
     }

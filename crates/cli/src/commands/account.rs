@@ -99,17 +99,20 @@ struct Show {
     stale_ok: bool,
 }
 
-/// Replace all of an account's metadata
+/// Set or remove pairs of an account's metadata, and keep the others
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore account set-metadata acc_lin --metadata tier=gold")]
-#[command(group = clap::ArgGroup::new("new").args(["metadata", "clear"]).required(true))]
+#[command(group = clap::ArgGroup::new("new").args(["metadata", "remove", "clear"]).required(true).multiple(true))]
 struct SetMetadata {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
     #[command(flatten)]
     metadata: MetadataArgs,
-    /// Remove all pairs
+    /// Remove this key. Can be repeated
+    #[arg(long, value_name = "KEY")]
+    remove: Vec<String>,
+    /// Remove all pairs but those of --metadata
     #[arg(long)]
     clear: bool,
     #[command(flatten)]
@@ -384,8 +387,19 @@ fn show(args: &Show, context: &CliContext<'_>) -> Result<(), Failure> {
 }
 
 fn set_metadata(args: &SetMetadata, context: &CliContext<'_>) -> Result<(), Failure> {
-    let update = MetadataUpdate::new(context.account(&args.account)?, args.metadata.pairs()?);
+    let (account, mut pairs) = (context.account(&args.account)?, args.metadata.pairs()?);
     app::block_on(async {
+        if !args.clear {
+            let stored =
+                context.connect().await?.annotated_account(account, freshness(false)).await?;
+            for (key, value) in stored.metadata.iter().filter(|(key, _)| !args.remove.contains(key))
+            {
+                pairs.entry(key.clone()).or_insert_with(|| value.clone());
+            }
+        }
+        let update = MetadataUpdate::new(account, pairs);
+        let update =
+            if args.clear || !args.remove.is_empty() { update.removing_others() } else { update };
         let send = async |client: &Client, key: &str| {
             client.set_account_metadata(&update.with_key(key)).await
         };

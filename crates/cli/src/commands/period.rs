@@ -14,9 +14,12 @@ use super::views::Done;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore period --close-through 2026-11-30")]
 pub struct Args {
-    /// Reject value dates up to this past day. An earlier day than before reopens the days after it
+    /// Reject value dates up to this past day
     #[arg(long, value_name = "DATE")]
     close_through: Option<ValueDate>,
+    /// Allow an earlier day than before, which reopens the days after it
+    #[arg(long, requires = "close_through")]
+    reopen: bool,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -25,7 +28,13 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     app::block_on(async {
         if let Some(date) = args.close_through {
-            let send = async |client: &Client, key: &str| client.close_period(date, key).await;
+            let send = async |client: &Client, key: &str| {
+                if args.reopen {
+                    client.reopen_period(date, key).await
+                } else {
+                    client.close_period(date, key).await
+                }
+            };
             let sent = context.send_new(None, &args.key, send).await?;
             return context.screen().show(&Done::new("closed", &sent));
         }

@@ -1,5 +1,7 @@
 //! Finds the outcome of an idempotency key, also where a [retry](crate::write) has put it under another.
 
+use std::sync::Arc;
+
 use ledger::{CredentialKind, Operation, Order, OrderId, Rejection, ScopedKey, Slot};
 use runtime::Instant;
 use strum::IntoEnumIterator as _;
@@ -176,7 +178,11 @@ impl Reads {
         let tenant = scoped.tenant.0;
         let otherwise = otherwise.map(|id| OrderQuestion { order: sixteen(id.to_u128()), tenant });
         let question = Question::Outcome(OutcomeQuestion { scoped_key: bytes.into(), otherwise });
-        let link = self.link(Slot::of(scoped.subject));
+        let link = if scoped.operation == Operation::Direct {
+            Arc::clone(self.router.meta())
+        } else {
+            self.link(Slot::of(scoped.subject))
+        };
         Ok(self.ask(Ask { link, stale_ok: false, question, deadline }).await?.answer)
     }
 }

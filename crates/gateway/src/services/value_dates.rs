@@ -1,13 +1,14 @@
 //! Reads by value date, and closed periods.
 
+use ledger::ValueDate;
 use ledger::directory::Name;
 use tonic::{Request, Response, Status};
-use wire::convert::value_date_text;
+use wire::convert::{Refusal, value_date_text};
 use wire::proto::v1;
 use wire::proto::v1::value_dates_server::ValueDates;
 use wire::{Failure, status};
 
-use crate::api::Api;
+use crate::api::{Api, refused};
 
 #[tonic::async_trait]
 impl ValueDates for Api {
@@ -35,7 +36,22 @@ impl ValueDates for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let (tenant, deadline) = (grant.context().tenant, caller.deadline);
-        let posted = self.change_directory(grant.read(call.get_ref()), caller).await?;
+        let asked = call.get_ref();
+        let intent = grant.read(asked).map_err(refused)?;
+        if !asked.reopen {
+            self.follower.look(deadline).await?;
+            let closed = self.follower.known().closed_through(tenant);
+            if let Some((closed, day)) = closed.zip(asked.closed_through.parse::<ValueDate>().ok())
+                && day < closed
+                && !self.reads.is_known(&intent.request.scoped_key(), deadline).await?
+            {
+                let why = format!(
+                    "{day} would reopen books that are closed through {closed}; give a later day, or set `reopen` (--reopen)"
+                );
+                return Err(refused(Refusal::field("closed_through", why)));
+            }
+        }
+        let posted = self.change_directory(Ok(intent), caller).await?;
         self.await_shards(&Name::ClosedThrough(tenant), deadline).await?;
         let last_day = self.follower.known().closed_through(tenant);
         if let Some(last_day) = last_day {

@@ -123,6 +123,9 @@ fn another_tenant_sees_only_the_memo_and_events_keep_their_version() {
             json!(["hi", null])
         );
     }
+    let path = format!("/v1/accounts/{PAYEE}:set-metadata");
+    let (_, refusal) = post(&cluster.http, &path, "other", r#"{"metadata":{"j":"1"}}"#).unwrap();
+    assert!(refusal.contains("remove_others"), "{refusal}");
     for flags in ["--metadata k=2", "--clear"] {
         cluster.json(&format!("account set-metadata {PAYEE} {flags}"));
     }
