@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use app::context::{Aliases, Meaning};
 use app::exit::Failure;
-use app::output::time;
-use client::{AccountId, BillKind, Client, Error, Operation, Subject, Time, TransferId};
+use client::{AccountId, Client, Error, Operation, Subject, Time, TransferId};
 use futures::{StreamExt, TryStreamExt, stream};
-use ledger::Annotation;
+use ledger::{Annotation, BATCH_KEY, ValueDate};
 use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep};
 use wire::limits::BATCH_ACCOUNTS_MAX;
@@ -23,8 +22,8 @@ const CALLS_MAX: usize = 64;
 const RETRY_MAX: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// The business day of a time this long ago has ended, at any day offset.
-const ENDED_DAY_MS: u64 = 2 * 24 * 60 * 60 * 1_000;
+/// The largest page of a statement.
+pub(crate) const PAGE_POSTINGS: usize = 1_000;
 
 /// The outcome of a transfer's idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +50,44 @@ pub enum Written {
     Conflict,
 }
 
+/// From a time on, and before another.
+#[derive(Clone, Copy, Debug)]
+pub struct Period {
+    pub since: Option<Time>,
+    pub until: Option<Time>,
+}
+
+/// A payment to an account that was neither returned nor reversed.
+#[derive(Clone, Debug)]
+pub struct Debit {
+    pub payee: AccountId,
+    pub minor: u64,
+    pub at: Time,
+    pub value_date: Option<ValueDate>,
+    /// The name that an import or a payroll gave it, or empty.
+    pub batch: String,
+}
+
+impl Debit {
+    fn read(mut posting: v1::Posting, minor: u64) -> Option<Self> {
+        Some(Self {
+            payee: posting.counter_account.strip_prefix("accounts/")?.parse().ok()?,
+            minor,
+            at: wire::convert::read_time(posting.post_time.as_ref()?)?,
+            value_date: posting.value_date.parse().ok(),
+            batch: posting.metadata.remove(BATCH_KEY).unwrap_or_default(),
+        })
+    }
+}
+
+#[derive(Debug)]
+pub struct Statement {
+    /// Newest first.
+    pub debits: Vec<Debit>,
+    /// Whether it reaches back to the start of its period.
+    pub is_whole: bool,
+}
+
 /// The calling tenant's view of the cluster.
 #[allow(async_fn_in_trait, reason = "callers await in place and need no `Send` bound")]
 pub trait History {
@@ -63,15 +100,13 @@ pub trait History {
     /// Filters the accounts down to those that exist and belong to the tenant.
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
 
-    /// The payees, minor amounts and times of the debits among the payer's last 1,000 postings before a time.
+    /// The debits among the payer's last `postings_max` postings of a period, which is rounded up to whole pages.
     async fn debits(
         &self,
         payer: AccountId,
-        until: Option<Time>,
-    ) -> Result<Vec<(AccountId, u64, Time)>, Failure>;
-
-    /// Whether the payer's shard was at feature level 1 at a time, or shortly before.
-    async fn was_at_level_1(&self, payer: AccountId, at: Time) -> Result<bool, Failure>;
+        period: Period,
+        postings_max: usize,
+    ) -> Result<Statement, Failure>;
 
     /// Resolves an id or an alias.
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure>;
@@ -128,37 +163,42 @@ impl History for ClusterHistory<'_> {
     async fn debits(
         &self,
         payer: AccountId,
-        until: Option<Time>,
-    ) -> Result<Vec<(AccountId, u64, Time)>, Failure> {
-        let request = v1::ListPostingsRequest {
+        Period { since, until }: Period,
+        postings_max: usize,
+    ) -> Result<Statement, Failure> {
+        let mut request = v1::ListPostingsRequest {
             parent: payer.to_string(),
-            page_size: 1_000,
+            page_size: i32::MAX,
+            since_time: since.map(wire::convert::timestamp),
             until_time: until.map(wire::convert::timestamp),
             ..Default::default()
         };
-        let postings = match retry(|| self.0.page(request.clone())).await {
-            // An unknown or inaccessible payer is reported later, with its payments.
-            Err(Error::Rejected { .. } | Error::Refused { .. }) => Vec::new(),
-            page => page?.postings,
-        };
-        let debits = postings.into_iter().filter(|posting| posting.side() == v1::Side::Debit);
-        let read = |posting: v1::Posting| {
-            let payee = posting.counter_account.strip_prefix("accounts/")?.parse().ok()?;
-            let at = wire::convert::read_time(&posting.post_time?)?;
-            Some((payee, posting.amount?.units_minor.unsigned_abs(), at))
-        };
-        Ok(debits.filter_map(read).collect())
-    }
-
-    /// A tenant sees the time of the raise only in daily bills: a day that ended at level 1 has no `memo` column.
-    async fn was_at_level_1(&self, payer: AccountId, at: Time) -> Result<bool, Failure> {
-        let earlier = time(at.minus_ms(ENDED_DAY_MS));
-        let date = earlier.get(.."YYYY-MM-DD".len()).unwrap_or_default();
-        let header = retry(|| async move {
-            let parts = Box::pin(self.0.bill(payer, (date, BillKind::Funds))).await?;
-            Box::pin(parts).try_next().await
-        });
-        Ok(header.await?.is_none_or(|part| !part.csv.contains("memo")))
+        let (mut debits, mut undone) = (Vec::new(), BTreeSet::new());
+        for _ in 0..postings_max.div_ceil(PAGE_POSTINGS) {
+            let page = match retry(|| self.0.page(request.clone())).await {
+                // An unknown or inaccessible payer is reported later, with its payments.
+                Err(Error::Rejected { .. } | Error::Refused { .. }) if debits.is_empty() => {
+                    v1::ListPostingsResponse::default()
+                }
+                page => page?,
+            };
+            for posting in page.postings {
+                let minor = posting.amount.as_ref().map_or(0, |it| it.units_minor.unsigned_abs());
+                if posting.side() == v1::Side::Credit {
+                    // A return has the id of its transfer.
+                    let is_return = posting.reverses.is_empty();
+                    let transfer = if is_return { posting.transfer } else { posting.reverses };
+                    undone.insert((transfer, minor));
+                } else if !undone.remove(&(posting.transfer.clone(), minor)) {
+                    debits.extend(Debit::read(posting, minor));
+                }
+            }
+            if page.next_page_token.is_empty() {
+                return Ok(Statement { debits, is_whole: true });
+            }
+            request.page_token = page.next_page_token;
+        }
+        Ok(Statement { debits, is_whole: false })
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {

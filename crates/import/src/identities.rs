@@ -12,6 +12,7 @@ use super::job::{Import, OnPaid};
 use super::payments::Payments;
 use super::plan::{Plan, ROWS_PER_PASS};
 use super::progress::Progress;
+use super::repeats::Seen;
 use super::resume::Admitted;
 use super::retries::last_outcome;
 use super::settle::RetryDeadline;
@@ -85,6 +86,9 @@ impl Import {
             }))
             .await?;
             has_new |= outcomes.contains(&Outcome::Unused);
+            for (row, outcome) in chunk.iter().zip(&outcomes) {
+                run.plan.seen.push(&Seen::new(row, *outcome, &run.accounts, keys))?;
+            }
             let paid = chunk
                 .into_iter()
                 .zip(outcomes)

@@ -57,6 +57,8 @@ pub struct Job {
     pub on_paid: OnPaid,
     /// Whether the map's `identity` is meant to differ from that of earlier imports.
     pub has_new_identity: bool,
+    /// Whether to pay a new row that looks like an earlier payment.
+    pub allows_repeats: bool,
     /// Where to write the problems and the opened accounts.
     pub report: Option<PathBuf>,
     /// The aliases of this machine.

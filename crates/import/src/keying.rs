@@ -10,7 +10,7 @@ use spreadsheet::{ColumnName, fold};
 
 use super::job::Import;
 use super::resume::Admitted;
-use crate::history::History;
+use crate::history::{History, Period, Written};
 
 pub(super) const NO_IDENTITY: &str = "no `identity`";
 
@@ -34,7 +34,33 @@ fn accepted_bookmark(run: &Admitted, first_bookmark: &str, keying: &str) -> Stri
     run.keys.bookmark("accepted", &format!("{first_bookmark} {keying}"))
 }
 
+/// It exists from when a second `identity` was accepted.
+fn rekeyed_bookmark(run: &Admitted, first_bookmark: &str) -> String {
+    run.keys.bookmark("rekeyed", first_bookmark)
+}
+
 impl Import {
+    /// When the namespace may have paid under another `identity` than this run's.
+    pub(super) async fn other_keying(
+        &self,
+        history: &impl History,
+        run: &Admitted,
+    ) -> Result<Option<Period>, Failure> {
+        let [(name, keying), _] = keyings(run);
+        let since = history.bookmark(&run.keys.run_bookmark(1)).await?.map(|first| first.at);
+        Ok(match history.bookmark(&name).await? {
+            Some(first) if first.content != keying => {
+                let accepted = history.bookmark(&accepted_bookmark(run, &name, &keying)).await?;
+                Some(Period { since, until: accepted.map(|it| it.at) })
+            }
+            _ if self.job.has_new_identity => since.map(|_| Period { since, until: None }),
+            _ => {
+                let rekeyed = history.bookmark(&rekeyed_bookmark(run, &name)).await?;
+                rekeyed.map(|it| Period { since: Some(it.at), until: None })
+            }
+        })
+    }
+
     pub(super) async fn check_keying(
         &self,
         history: &impl History,
@@ -58,7 +84,10 @@ impl Import {
         is_accepted: bool,
     ) -> Result<(), Failure> {
         for (name, keying) in keyings(run) {
-            history.write(&name, &keying).await?;
+            let is_other = history.write(&name, &keying).await? == Written::Conflict;
+            if is_accepted && is_other {
+                history.write(&rekeyed_bookmark(run, &name), "").await?;
+            }
             if is_accepted {
                 history.write(&accepted_bookmark(run, &name, &keying), "").await?;
             }

@@ -81,6 +81,11 @@ impl Keys {
         format!("{}/retry/{key}", self.file_bookmark())
     }
 
+    /// The bookmark that is written when a key is rejected, because a rejection has no time.
+    pub(super) fn rejection_bookmark(key: &str) -> String {
+        format!("import/rejected/{key}")
+    }
+
     /// The bookmark that exists if the payment was still unpaid when the `--pay-again` label first
     /// saw it. Such a payment is made under its ordinary key.
     pub(super) fn new_row_bookmark(key: &str, label: &str) -> String {

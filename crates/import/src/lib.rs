@@ -6,7 +6,8 @@
 //! 1. `job` reads the `map` and the file into a `plan`, whose rows wait in a `spool` on disk.
 //! 2. `resume` recognises a run that began under the `released` rules, and keeps them for it.
 //! 3. `accounts` finds the accounts that the rows mean, and `overlap` stops if an earlier import (`run_log`) paid some rows.
-//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `moved` and `unrecorded` stop if a paid row may have a new key.
+//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `moved`, `repeats`, `unrecorded` and `copies` stop if a paid row may
+//!    have a new key.
 //! 4. `run` opens the accounts and makes the `payments`, in batches that `settle` repeats until every outcome is known.
 //!    Rows with `dates` are first put into `replay_order`. Rejected rows get new keys for their `retries`.
 //! 5. `tally`, `report` and `progress` say what happened.
@@ -20,6 +21,7 @@
 mod accounts;
 pub mod alias_trail;
 mod annotation;
+mod copies;
 mod dates;
 mod encoding;
 pub mod history;
@@ -34,6 +36,7 @@ mod payments;
 mod plan;
 mod progress;
 mod released;
+mod repeats;
 mod replay_order;
 mod report;
 mod resume;

@@ -250,10 +250,6 @@ impl Map {
         self.payment.identity.is_some()
     }
 
-    pub(super) fn opens_accounts(&self) -> bool {
-        [self.payer.existing, self.payee.existing] != [Some(true); 2]
-    }
-
     pub(super) fn without_annotation(&self) -> Self {
         let payment = PaymentSpec { memo: None, reference: None, ..self.payment.clone() };
         Self { payment, ..self.clone() }

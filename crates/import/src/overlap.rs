@@ -13,6 +13,7 @@ use super::accounts::Accounts;
 use super::job::{Import, OnPaid};
 use super::keys::{Keys, RETRIES_MAX, Scheme};
 use super::progress::Progress;
+use super::repeats::Seen;
 use super::report::Entry;
 use super::resume::Admitted;
 use super::row::Row;
@@ -21,8 +22,8 @@ use super::spool::{CHUNK_ROWS, chunk};
 use super::tally::Tally;
 use crate::history::{History, Outcome, all};
 
-const WAYS_ON: &str = "use --skip-paid to pay only the other rows, or --pay-again LABEL to pay all rows on purpose; \
-                       a row whose amount or account was edited counts as another row";
+const WAYS_ON: &str =
+    "use --skip-paid to pay only the other rows, or --pay-again LABEL to pay all rows on purpose";
 
 const WAYS_ON_WITH_LABEL: &str = "they were paid after this label was first used, so they may belong to it; \
                                   remove them from the file, and pay them under a new label if they are due again";
@@ -46,31 +47,24 @@ impl Import {
             }
             OnPaid::Stop | OnPaid::Skip => None,
         };
-        let lookup = Lookup {
-            history,
-            accounts,
-            keys,
-            on_paid: &self.job.on_paid,
-            periods: self.periods,
-            label_began,
-        };
+        let (on_paid, periods) = (&self.job.on_paid, self.periods);
+        let lookup = Lookup { history, accounts, keys, on_paid, periods, label_began };
         let mut progress = Progress::begin(self.screen, "checking", count);
         let (mut checked, mut paid, mut unpaid_sum, mut first) = (0_u64, 0_u64, 0_i128, None);
         let mut rows = plan.rows.read()?;
         while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
             let outcomes = all(chunk.iter().map(|row| lookup.row(row))).await?;
-            for (row, outcome) in chunk.iter().zip(outcomes) {
+            for (row, Found { outcome, stops }) in chunk.iter().zip(outcomes) {
                 checked = checked.saturating_add(1);
-                if let Outcome::Paid(transfer, at) = outcome {
+                if !keys.has_identity {
+                    plan.seen.push(&Seen::new(row, outcome, accounts, keys))?;
+                }
+                if let (Outcome::Paid(transfer, at), true) = (outcome, stops) {
                     paid = paid.saturating_add(1);
                     first.get_or_insert(at);
                     let message = format!("paid at {} by {transfer}", time(at));
-                    self.report.problem(&Entry::new(
-                        Some(row.line),
-                        "paid_before",
-                        "PAID_BEFORE",
-                        message,
-                    ))?;
+                    let entry = Entry::new(Some(row.line), "paid_before", "PAID_BEFORE", message);
+                    self.report.problem(&entry)?;
                 } else {
                     unpaid_sum = unpaid_sum.saturating_add(row.amount.minor().into());
                 }
@@ -105,9 +99,14 @@ struct Lookup<'a, H> {
     label_began: Option<Time>,
 }
 
+struct Found {
+    /// An earlier payment that stops the run, or else the outcome of the key that this run uses in the first period.
+    outcome: Outcome,
+    stops: bool,
+}
+
 impl<H: History> Lookup<'_, H> {
-    /// Returns the earlier payment of the row if that must stop the run.
-    async fn row(&self, row: &Row) -> Result<Outcome, Failure> {
+    async fn row(&self, row: &Row) -> Result<Found, Failure> {
         // A row cannot have been sent before both its accounts exist, unless it had another payee
         // under the same identity.
         let payer = self
@@ -115,21 +114,20 @@ impl<H: History> Lookup<'_, H> {
             .get(&row.payer)
             .copied()
             .filter(|_| row.identity.is_some() || self.accounts.contains_key(&row.payee));
+        let mut first = None;
         for period in 1..=self.periods {
             let key = self.keys.payment(Scheme::Content, row, period);
-            match (self.on_paid, self.follow(payer, key.clone()).await?) {
-                (OnPaid::Stop, paid @ Outcome::Paid(..)) => return Ok(paid),
-                (OnPaid::PayAgain(label), paid @ Outcome::Paid(_, at)) => {
+            let mut outcome = self.follow(payer, key.clone()).await?;
+            match (self.on_paid, outcome) {
+                (OnPaid::Stop, Outcome::Paid(..)) => return Ok(Found { outcome, stops: true }),
+                (OnPaid::PayAgain(label), Outcome::Paid(_, at)) => {
                     let again = self.follow(payer, Keys::again(&key, label)).await?;
-                    if again == Outcome::Unused
-                        && self.label_began.is_some_and(|began| began < at)
-                        && self
-                            .history
-                            .bookmark(&Keys::new_row_bookmark(&key, label))
-                            .await?
-                            .is_none()
+                    let new_row = Keys::new_row_bookmark(&key, label);
+                    if again != Outcome::Unused || self.label_began.is_none_or(|began| began >= at)
                     {
-                        return Ok(paid);
+                        outcome = again;
+                    } else if self.history.bookmark(&new_row).await?.is_none() {
+                        return Ok(Found { outcome, stops: true });
                     }
                 }
                 (OnPaid::PayAgain(label), _) => {
@@ -138,8 +136,9 @@ impl<H: History> Lookup<'_, H> {
                 (_, Outcome::Unused) => break,
                 _ => {}
             }
+            first.get_or_insert(outcome);
         }
-        Ok(Outcome::Unused)
+        Ok(Found { outcome: first.unwrap_or(Outcome::Unused), stops: false })
     }
 
     /// Follows a payment through its rejected attempts, and lets this file make the next one.

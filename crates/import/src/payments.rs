@@ -73,7 +73,10 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
         (task, verdict): &(Task, Verdict),
         rows: &BTreeMap<u64, &Row>,
     ) -> Result<Option<Task>, Failure> {
-        let Verdict::Rejected { code, .. } = verdict else { return Ok(None) };
+        let Verdict::Rejected { code, replayed, .. } = verdict else { return Ok(None) };
+        if self.keys.has_identity && !replayed && code != "KEY_REUSED" {
+            self.history.write(&Keys::rejection_bookmark(&task.key), "").await?;
+        }
         let mut next = task.clone();
         let TaskKind::Pay { debit, credit, line, .. } = &mut next.what else { return Ok(None) };
         let Some(row) = rows.get(line) else { return Ok(None) };

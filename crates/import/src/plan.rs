@@ -11,6 +11,7 @@ use spreadsheet::{BadRow, Payment, Record, plain};
 
 use super::encoding::Rereading;
 use super::map::Opening;
+use super::repeats::Seen;
 use super::report::Entry;
 use super::row::{Party, Reading, Row};
 use super::spool::Spool;
@@ -33,6 +34,8 @@ pub(super) struct Plan {
     pub(super) bad_rows: Spool<Entry>,
     /// The rows whose amount is zero.
     pub(super) skipped_rows: Spool<Entry>,
+    /// The rows with their outcomes, once a check has looked those up.
+    pub(super) seen: Spool<Seen>,
     pub(super) accounts: BTreeMap<AccountId, NamedAccount>,
     /// The sum of the good rows in one period, in minor units.
     pub(super) sum: u128,
@@ -79,6 +82,7 @@ impl Plan {
             rows,
             bad_rows,
             skipped_rows: Spool::new()?,
+            seen: Spool::new()?,
             accounts: BTreeMap::new(),
             sum: 0,
             detected: String::new(),

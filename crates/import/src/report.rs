@@ -85,7 +85,7 @@ impl Report {
     pub(super) fn verdict(&mut self, task: &Task, verdict: &Verdict) -> Result<(), Failure> {
         let (kind, code, message) = match verdict {
             Verdict::Posted { .. } => return Ok(()),
-            Verdict::Rejected { code, message } => ("rejected", code, message),
+            Verdict::Rejected { code, message, .. } => ("rejected", code, message),
             Verdict::NoOutcome(why) if why.maybe_done => ("unknown", &why.code, &why.message),
             Verdict::NoOutcome(why) => ("not_made", &why.code, &why.message),
         };

@@ -97,16 +97,8 @@ impl Import {
         if !is_unchanged {
             self.check_names(history, &mut run, is_begun).await?;
         }
-        if !is_unchanged || self.retries_identities() {
-            self.check_rows(cluster, &mut run, patience, recorded.is_some()).await?;
-        }
-        let is_replay = is_unchanged && self.job.on_paid == OnPaid::Stop;
-        if (!self.map.has_identity() && !is_replay) || self.retries_identities() {
-            self.check_overlap(history, &mut run, recorded.is_some()).await?;
-        }
-        if !self.map.has_identity() && !is_unchanged {
-            self.check_unrecorded(history, &mut run).await?;
-        }
+        self.check_rows(cluster, &mut run, patience, recorded.is_some(), is_unchanged).await?;
+        self.claim_rows(history, &mut run.plan, is_begun || is_unchanged).await?;
         self.record_keying(history, &run, is_accepted).await?;
         self.record_encoding(history, &run).await?;
         self.record(history, &mut run, &fingerprint, is_unchanged).await?;
@@ -138,6 +130,7 @@ impl Import {
             spelling::record(cluster.1, run).await?;
         }
         if self.retries_identities() {
+            self.check_repeats(cluster.1, run, true).await?;
             self.check_overlap(cluster.1, run, false).await?;
         }
         Ok(())
@@ -196,24 +189,38 @@ impl Import {
         Ok(())
     }
 
+    /// Compares the rows with those that were paid. `is_recorded` is true if this same file was imported before.
     async fn check_rows(
         &mut self,
         cluster: (&impl PaymentSink, &impl History),
         run: &mut Admitted,
         patience: &RetryDeadline,
-        was_read_differently: bool,
+        is_recorded: bool,
+        is_unchanged: bool,
     ) -> Result<(), Failure> {
-        let has_new =
-            self.map.has_identity() && self.check_identities(cluster, run, patience).await?;
-        if has_new
-            && was_read_differently
-            && self.job.on_paid == OnPaid::Stop
+        let (history, stops_at_paid) = (cluster.1, self.job.on_paid == OnPaid::Stop);
+        if is_unchanged && stops_at_paid {
+            return Ok(());
+        }
+        if !self.map.has_identity() {
+            self.check_overlap(history, run, is_recorded).await?;
+        } else if self.check_identities(cluster, run, patience).await?
+            && is_recorded
+            && stops_at_paid
             && !self.job.has_new_identity
         {
             return Err(self.source.error(
                 format!("{READ_DIFFERENTLY}; nothing was paid now"),
                 "undo the change, or use --skip-paid to pay every row whose payer or identity is new",
             ));
+        }
+        self.check_repeats(history, run, is_unchanged).await?;
+        if !is_unchanged {
+            self.check_unrecorded(history, run).await?;
+        }
+        // This comes last, because it lets every later run retry the rejected identities.
+        if self.retries_identities() {
+            self.check_overlap(history, run, is_recorded).await?;
         }
         Ok(())
     }

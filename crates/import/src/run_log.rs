@@ -1,4 +1,4 @@
-//! The runs of a namespace, as bookmarks numbered from 1. They serve only to name an earlier import in a message.
+//! The runs of a namespace, as bookmarks numbered from 1. They tell which import made a payment.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use app::output::{one_line, time};
 use ledger::Time;
 
 use super::keys::Keys;
-use crate::history::{History, Written};
+use crate::history::{Bookmark, History, Written};
 
 /// Attempts to take the next number while other importers do the same.
 const ATTEMPTS_MAX: usize = 16;
@@ -32,11 +32,16 @@ impl<H: History> RunLog<'_, H> {
 
     /// Names the last run that began before a payment.
     pub(super) async fn describe(&self, paid_at: Time) -> Result<String, Failure> {
-        let number = self.count(paid_at).await?.max(1);
-        Ok(match self.history.bookmark(&self.keys.run_bookmark(number)).await? {
+        Ok(match self.last_before(paid_at).await? {
             Some(run) => format!("{}, begun at {}", one_line(&run.content), time(run.at)),
             None => format!("at {}", time(paid_at)),
         })
+    }
+
+    /// The last run that began before a payment, or else the first.
+    pub(super) async fn last_before(&self, paid_at: Time) -> Result<Option<Bookmark>, Failure> {
+        let number = self.count(paid_at).await?.max(1);
+        self.history.bookmark(&self.keys.run_bookmark(number)).await
     }
 
     /// How many runs had begun by a time. The step doubles while runs are found, and halves when none is.

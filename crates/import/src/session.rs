@@ -64,7 +64,9 @@ fn verdict(result: Result<Posted, Error>) -> Verdict {
         Verdict::NoOutcome(NoOutcome { code, message, maybe_done, retryable })
     };
     match error {
-        Error::Rejected { code, message, .. } => Verdict::Rejected { code, message },
+        Error::Rejected { code, message, replayed, .. } => {
+            Verdict::Rejected { code, message, replayed }
+        }
         Error::NotProposed { code, message, .. } | Error::Refused { code, message, .. } => {
             unheard(code, message, false)
         }

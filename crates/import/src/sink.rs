@@ -54,6 +54,8 @@ pub enum Verdict {
         /// A code from the error catalogue.
         code: String,
         message: String,
+        /// Whether an earlier request got it.
+        replayed: bool,
     },
     NoOutcome(NoOutcome),
 }

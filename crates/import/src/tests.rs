@@ -70,6 +70,7 @@ impl Fixture {
             total: None,
             on_paid: OnPaid::Stop,
             has_new_identity: false,
+            allows_repeats: false,
             aliases: None,
             on_error: self.on_error,
             report: Some(self.path("report.csv")),

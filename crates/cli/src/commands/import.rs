@@ -44,9 +44,12 @@ pub struct Args {
     /// Also pay the rows that an earlier import paid, once for each label, such as 2027-01
     #[arg(long, value_name = "LABEL", value_parser = label)]
     pay_again: Option<String>,
-    /// Accept a map whose `identity` differs from that of earlier imports. Rows that they paid are not recognised
+    /// Accept a map whose `identity` differs from that of earlier imports
     #[arg(long)]
     new_identity: bool,
+    /// Pay new rows although they look like payments that were made under another namespace, identity or amount
+    #[arg(long)]
+    allow_repeats: bool,
     /// Name to store with each payment as the metadata pair `batch`. It does not affect which rows are paid [default: the
     /// file's name]
     #[arg(long, value_name = "NAME", value_parser = batch_name)]
@@ -115,6 +118,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             None => OnPaid::Stop,
         },
         has_new_identity: args.new_identity,
+        allows_repeats: args.allow_repeats,
         report: args.report.clone(),
         format: args.format.clone(),
         total: args.total,

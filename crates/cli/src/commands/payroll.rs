@@ -5,6 +5,7 @@
 
 mod journal;
 mod plan;
+mod repeats;
 mod report;
 mod spelling;
 
@@ -56,6 +57,9 @@ pub struct Args {
     /// Run all checks and show what would be paid, without paying
     #[arg(long)]
     dry_run: bool,
+    /// Pay a row although another batch has paid its account the same amount in the last 5 days
+    #[arg(long)]
+    allow_repeats: bool,
     #[command(flatten)]
     format: Options,
 }
@@ -176,6 +180,7 @@ impl Batch<'_> {
             self.file.titles_checked.clone().map_err(wrong_file)?;
         }
         self.claim_name(&history, is_begun).await?;
+        self.check_other_batches(&history, &plan).await?;
 
         let mut results = Vec::new();
         if !self.args.dry_run {

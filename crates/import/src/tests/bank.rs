@@ -11,7 +11,7 @@ use ledger::{
     Shards, TenantId, Time, TransferId,
 };
 
-use crate::history::{Bookmark, History, Outcome, Written};
+use crate::history::{Bookmark, Debit, History, Outcome, Period, Statement, Written};
 use crate::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 use app::context::{Aliases, Meaning};
 use app::exit::Failure;
@@ -41,7 +41,6 @@ pub(super) struct Bank {
     pub(super) annotations: RefCell<BTreeMap<TransferId, Annotation>>,
     /// Feature level 1 has none.
     pub(super) has_bookmarks: Cell<bool>,
-    level_1_until: Cell<Time>,
     calls: Cell<usize>,
     mood: Box<dyn Fn(usize) -> Mood>,
 }
@@ -54,7 +53,6 @@ impl Bank {
             bookmarks: RefCell::default(),
             annotations: RefCell::default(),
             has_bookmarks: Cell::new(true),
-            level_1_until: Cell::new(Time(0)),
             calls: Cell::new(0),
             mood: Box::new(mood),
         }
@@ -101,9 +99,6 @@ impl Bank {
         let (index, fetched) = (ledger.index() + 1, ledger.begin_fetch());
         let batch = Batch::new(Time(1_771_257_600_000 + index), requests).unwrap();
         let answers = ledger.apply(index, &batch, &fetched).answers;
-        if !self.has_bookmarks.get() {
-            self.level_1_until.set(ledger.now());
-        }
         for (task, said) in orders.iter().zip(&answers) {
             if let Some(Answer { outcome: Ok(posted), replayed: false }) = said.now() {
                 self.annotations.borrow_mut().insert(posted.transfer, task.annotation.clone());
@@ -175,15 +170,19 @@ impl History for Bank {
     async fn debits(
         &self,
         payer: AccountId,
-        until: Option<Time>,
-    ) -> Result<Vec<(AccountId, u64, Time)>, Failure> {
+        Period { since, until }: Period,
+        _: usize,
+    ) -> Result<Statement, Failure> {
         let mut postings = self.ledger.borrow().postings(&payer, None, usize::MAX);
-        postings.retain(|it| !it.key.is_credit() && until.is_none_or(|until| it.at < until));
-        Ok(postings.iter().map(|it| (it.counter, it.amount, it.at)).collect())
-    }
-
-    async fn was_at_level_1(&self, _: AccountId, at: Time) -> Result<bool, Failure> {
-        Ok(at <= self.level_1_until.get())
+        postings.retain(|it| Some(it.at) >= since && until.is_none_or(|until| it.at < until));
+        let debits = postings.iter().filter(|it| !it.key.is_credit()).map(|it| Debit {
+            payee: it.counter,
+            minor: it.amount,
+            at: it.at,
+            value_date: None,
+            batch: String::new(),
+        });
+        Ok(Statement { debits: debits.collect(), is_whole: true })
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {
@@ -229,8 +228,10 @@ fn request(order: &Task) -> Request {
 fn verdict(answer: Answer) -> Verdict {
     match answer.outcome {
         Ok(_) => Verdict::Posted { replayed: answer.replayed },
-        Err(rejection) => {
-            Verdict::Rejected { code: rejection.code().to_owned(), message: rejection.to_string() }
-        }
+        Err(rejection) => Verdict::Rejected {
+            code: rejection.code().to_owned(),
+            message: rejection.to_string(),
+            replayed: answer.replayed,
+        },
     }
 }

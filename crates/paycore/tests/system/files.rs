@@ -14,6 +14,7 @@ mod forms;
 mod import;
 mod limits;
 mod payroll;
+mod repeats;
 mod saved;
 mod tables;
 mod units;

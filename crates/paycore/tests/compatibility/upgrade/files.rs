@@ -51,8 +51,8 @@ fn runs_of_level_1_warn_and_replay_after_the_level_is_raised() {
     fixture.manifest.recording.await_directory(&deployment.api);
     let copy = "import copy.csv --map existing.toml";
     let (code, _, err) = deployment.cluster.run(&format!("{copy} --api-key {key}"));
-    assert!(code == 2 && err.contains("--pay-again"), "{err}");
-    deployment.cli(&format!("{copy} --pay-again new"));
+    assert!(code == 2 && err.contains("--allow-repeats"), "{err}");
+    deployment.cli(&format!("{copy} --allow-repeats"));
     for words in imports {
         assert_eq!(deployment.cli(words)["replayed"], 1, "{words}");
     }

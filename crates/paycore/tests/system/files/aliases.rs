@@ -57,7 +57,7 @@ fn commands_follow_an_alias_that_was_moved_or_deleted_elsewhere() {
     let old = home.id("acc_a");
     assert_eq!(home.json(&format!("account show {old}"))["alias"], "acc_a");
     home.move_alias("acc_a", "acc_c");
-    for words in [transfer("acc_a"), format!("{PAYROLL} may"), IMPORT.to_owned()] {
+    for words in [transfer("acc_a"), IMPORT.to_owned(), format!("{PAYROLL} may --allow-repeats")] {
         home.json(&words);
     }
     assert_eq!([home.balance(&old), home.balance("acc_c")], [0, 1_100]);
@@ -126,7 +126,7 @@ fn a_paid_file_is_not_paid_again_after_a_payees_alias_has_moved() {
     home.forget_everything();
     let old = home.id("acc_a");
     home.json(&format!("{PAYROLL} may"));
-    home.import("");
+    home.import("--allow-repeats");
     home.import("--pay-again june");
     home.move_alias("acc_a", "acc_c");
     home.fails(&format!("{PAYROLL} may"), 5, &[]);
@@ -153,7 +153,7 @@ fn a_paid_file_is_not_paid_again_after_the_payers_alias_has_moved() {
     home.write("map.toml", format!("{MAP}identity = '{{id}}'"));
     let (old, payroll) = (home.id("acc_firm"), format!("{PAYROLL} may"));
     home.json(&payroll);
-    home.import("");
+    home.import("--allow-repeats");
     home.move_alias("acc_firm", "acc_new");
     home.write("in.csv", "id,account,amount\n2,acc_b,7\n1,acc_a,5\n");
     home.fails(&payroll, 64, &["has moved", old.as_str()]);

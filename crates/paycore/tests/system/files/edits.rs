@@ -3,7 +3,7 @@
 use super::{IMPORT, MAP, Workspace};
 
 impl Workspace {
-    fn identity(&self, template: &str) {
+    pub(super) fn identity(&self, template: &str) {
         self.write(
             "map.toml",
             MAP.replace("[payment]", &format!("[payment]\nidentity = \"{template}\"")),
@@ -11,7 +11,7 @@ impl Workspace {
     }
 
     /// Writes `in.csv`. Spaces separate the rows.
-    fn rows(&self, rows: &str) -> &Self {
+    pub(super) fn rows(&self, rows: &str) -> &Self {
         self.write("in.csv", format!("no,from,to,amount\n{}\n", rows.replace(' ', "\n")));
         self
     }
@@ -24,10 +24,10 @@ fn a_changed_identity_stops_until_it_is_accepted() {
     home.rows("1,t,a,5").import("");
     home.identity("{no}");
     stops();
-    home.rows("2,t,a,5");
+    home.rows("2,t,b,5");
     stops();
     assert_eq!(home.import("--new-identity"), [500, 0]);
-    assert_eq!(home.rows("3,t,a,5").import(""), [500, 0]);
+    assert_eq!(home.rows("3,t,b,5").import(""), [500, 0]);
     home.identity("{no}:{to}");
     stops();
     home.write("map.toml", MAP);
@@ -119,18 +119,6 @@ fn a_label_does_not_repeat_a_row_that_was_paid_since_its_first_use() {
     assert_eq!(home.rows("1,t,a,10 2,t,b,5").import("--skip-paid"), [500, 1_000]);
     home.fails(&format!("{IMPORT} --pay-again feb"), 2, &["row 3", "after this label"]);
     assert_eq!(home.import("--pay-again mar"), [1_500, 0]);
-}
-
-#[test]
-fn skip_paid_stops_at_a_payment_from_before_the_first_recorded_run() {
-    let home = Workspace::start();
-    home.open_accounts();
-    home.write("map.toml", MAP.replace("account =", "existing = true\naccount ="));
-    home.json("transfer acc_firm acc_a 5 --currency CNY");
-    home.rows("1,acc_firm,acc_b,5").import("--skip-paid");
-    home.rows("1,acc_firm,acc_a,5").fails(&format!("{IMPORT} --skip-paid"), 2, &["MAYBE_PAID"]);
-    assert_eq!(home.balance("acc_a"), 500);
-    home.fails(IMPORT, 0, &["paid as new rows"]);
 }
 
 #[test]

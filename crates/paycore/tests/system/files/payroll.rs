@@ -107,6 +107,18 @@ fn another_spelling_of_a_batch_or_an_id_pays_nothing() {
     home.fails(&payroll(&home, "001,acc_a,30\n1,acc_a,30", 60), 64, &["row 3", "`001`"]);
     home.json(&payroll(&home, "001,acc_a,30", 30));
     home.fails(&words.replace("march", "March"), 64, &["--batch march"]);
-    home.json(&words.replace("march", "april"));
+    home.json(&words.replace("march", "april --allow-repeats"));
     assert_eq!(home.balance("acc_a"), 6_000);
+}
+
+#[test]
+fn another_batch_name_does_not_pay_a_row_again() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.json(&payroll(&home, "1,acc_a,30\n2,acc_b,20", 50));
+    let renamed = |rows, total| payroll(&home, rows, total).replace("march", "2027-03");
+    let cause = ["row 3", "batch `march` paid ¥20.00", "--allow-repeats"];
+    home.fails(&renamed("7,acc_c,5\n8,acc_b,20", 25), 64, &cause);
+    home.json(&renamed("7,acc_c,5\n8,acc_b,21", 26));
+    assert_eq!(home.balances(), [3_000, 4_100, 500]);
 }
