@@ -126,7 +126,7 @@ impl Table<'_> {
             return Err(self.source.error_at(
                 row,
                 cause,
-                "remove the row, or use --totals-row no to pay it",
+                "remove the row; if it is a payment, use --totals-row no",
             ));
         }
         Ok(detected)

@@ -133,16 +133,26 @@ impl Largest {
         if self.row == 0 || self.rows < 3 {
             return None;
         }
-        if self.value == others && (self.rows > 3 || is_sparse) {
+        if self.value == others {
             return Some((
                 self.row,
                 "the row is the sum of the others, but it is filled in like a payment",
             ));
         }
         let stands_out = self.value > others && (is_sparse || self.row == self.last_row);
-        (skips_bad_rows && self.has_unreadable && stands_out).then_some((
+        if skips_bad_rows && self.has_unreadable && stands_out {
+            return Some((
+                self.row,
+                "the row may be a total: it exceeds the sum of the others, and some of their amounts cannot be read",
+            ));
+        }
+        // A total goes stale when rows are added, edited or removed. Of three rows, one often exceeds the others by chance.
+        let margin = others.checked_div(Decimal::TEN)?;
+        let is_near = self.value >= others.saturating_sub(margin)
+            && (self.rows > 3 || is_sparse || self.value <= others.saturating_add(margin));
+        is_near.then_some((
             self.row,
-            "the row may be a total: it exceeds the sum of the others, and some of their amounts cannot be read",
+            "the row may be a total: it is about the sum of the others, or more",
         ))
     }
 }

@@ -114,8 +114,10 @@ async fn what_is_only_unusual_is_paid() {
     file.pop();
     let mut fixture = Fixture::with(&map, &file);
     fixture.on_error = OnError::Continue;
-    let bank = Bank::reliable();
-    let summary = fixture.import(&bank).await.unwrap();
+    let (bank, mut job) = (Bank::reliable(), fixture.job());
+    job.total = Some("10000000000035.30".parse().unwrap());
+    let (import, never) = (job.prepare(quiet()).unwrap(), std::future::pending());
+    let summary = import.carry_out((&bank, &bank), Duration::from_secs(600), never).await.unwrap();
     assert_eq!(summary.tally.bad_rows, 0, "{}", fixture.report());
     assert_eq!(summary.wanted_minor, ODD.iter().map(|(_, minor)| u128::from(*minor)).sum());
     assert_eq!(summary.tally.rejected, 1, "the maximum opening balance is 10^15");

@@ -21,7 +21,11 @@ fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
     let clean =
         ROWS.map(|(to, minor)| format!("till,\"{to}\",{}.{:02}\n", minor / 100, minor % 100));
     home.write("in.csv", format!("from,to,amount\n{}", clean.concat()));
-    home.json(IMPORT);
+    let total = |rows: &[(&str, u64)]| {
+        let minor: u64 = rows.iter().map(|row| row.1).sum();
+        format!("--total {}.{:02}", minor / 100, minor % 100)
+    };
+    home.import(&total(&ROWS));
     let seeds = match std::env::var("PAYCORE_FILE_SEEDS") {
         Ok(count) => (0..count.parse().unwrap()).collect(),
         Err(_) => sample::choose(20, 0..100),
@@ -30,8 +34,8 @@ fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
         let mut form = Form::new(seed);
         let rows = &ROWS[..form.pick(&[1, 5, 5])];
         home.write("in.csv", form.file(rows));
-        let (code, out, err) =
-            home.0.run(&format!("{IMPORT} --skip-paid --encoding {} -o json", form.encoding));
+        let flags = format!("--skip-paid --encoding {} {}", form.encoding, total(rows));
+        let (code, out, err) = home.0.run(&format!("{IMPORT} {flags} -o json"));
         if code != 0 {
             // Damaged rows and a workbook's numbers say nothing about the decimal mark of text.
             let is_ambiguous = (rows.len() == 1 || form.is_damaged || form.is_workbook)

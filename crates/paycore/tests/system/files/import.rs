@@ -15,13 +15,13 @@ fn a_corrected_or_sorted_file_pays_no_row_twice() {
     assert_eq!(home.import("--skip-paid --total 32"), [2_000, 1_200]);
     assert_eq!(home.import(""), [0, 3_200]);
 
-    let next_month = format!("{corrected}till,di,1\r\n");
+    let next_month = format!("{corrected}till,di,12\r\n");
     home.write("in.csv", &next_month);
-    assert_eq!(home.import("--pay-again april"), [3_300, 0]);
+    assert_eq!(home.import("--pay-again april"), [4_400, 0]);
     home.write("in.csv", next_month.replace(',', ";"));
-    assert_eq!(home.import("--pay-again april"), [0, 3_300]);
-    assert_eq!(home.import("--skip-paid"), [0, 3_300]);
-    assert_eq!(home.import("--pay-again may"), [3_300, 0]);
+    assert_eq!(home.import("--pay-again april"), [0, 4_400]);
+    assert_eq!(home.import("--skip-paid"), [0, 4_400]);
+    assert_eq!(home.import("--pay-again may"), [4_400, 0]);
 }
 
 #[test]
@@ -70,6 +70,10 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
         ("t,ann,1\n\nt,Ann,2", ["row 4", "`ann` in row 2"]),
         ("t,a,1\nt,b,2\nt,总计,3", ["the sum of the others", "--totals-row"]),
         ("t,a,1\nt,b,2\nt,c,4\nt,all,7", ["row 5", "the sum of the others"]),
+        ("t,a,1\nt,b,2\nt,all,3", ["row 4", "the sum of the others"]),
+        ("t,a,10\nt,b,20\nt,all,31", ["row 4", "may be a total"]),
+        ("t,a,10\nt,b,20\nt,c,40\nt,all,65", ["row 5", "may be a total"]),
+        ("t,a,10\nt,all,95\nt,b,20\nt,c,40", ["row 3", "may be a total"]),
         ("t,a,1\nt,b,2\nTotal,,4", ["row 4", "add up to 3"]),
         ("t,Total,3\nt,b,2\nt,a,1", ["row 2", "SUBTOTAL"]),
         ("t,all,7\nt,a,1\nt,b,2\nt,c,4", ["row 2", "the sum of the others"]),
