@@ -1,6 +1,6 @@
 //! Reads a value date as people and spreadsheets write it. The order of day and month is never guessed.
 
-use ledger::{ValueDate, ValueDateError};
+use ledger::{DayOffset, ValueDate, ValueDateError};
 use serde::Deserialize;
 use spreadsheet::{BadRow, ColumnName, Record, fold, shown};
 
@@ -19,6 +19,8 @@ const MONTHS: [&str; 12] = [
     "december",
 ];
 
+const DAY_MINUTES: i32 = 24 * 60;
+
 const NO_DATE: &str = "is not a date; write it as 2026-12-31, with a year of four digits";
 
 /// What comes first in a date that ends with its year.
@@ -33,20 +35,61 @@ pub(super) enum DateOrder {
 pub(super) struct DateColumn {
     pub(super) column: ColumnName,
     pub(super) order: Option<DateOrder>,
+    /// The cluster's. A dry run does not know it.
+    pub(super) day_offset: Option<DayOffset>,
 }
 
 impl DateColumn {
     pub(super) fn read(&self, record: &Record) -> Result<ValueDate, BadRow> {
         let cell = record.text(&self.column)?;
-        read(cell, self.order).map_err(|why| BadRow::NoDate {
-            column: self.column.clone(),
-            found: shown(cell),
-            why,
-        })
+        let date = read(cell, self.order);
+        date.and_then(|date| check_zone(cell, self.day_offset).map(|()| date))
+            .map_err(|why| BadRow::NoDate { column: self.column.clone(), found: shown(cell), why })
     }
 }
 
-/// A time of day after the date is ignored, and so is its zone.
+/// Refuses a time that is on another business day than its date. Converting it would give a paid row another key.
+fn check_zone(cell: &str, day_offset: Option<DayOffset>) -> Result<(), &'static str> {
+    let cell = fold(cell);
+    let Some((before, after)) = cell.split_once(':') else { return Ok(()) };
+    let rest = after.trim_start_matches(|c: char| c.is_ascii_digit() || ":., ".contains(c));
+    let half = ["am", "pm"].into_iter().find(|half| rest.starts_with(half));
+    let zone = half.and_then(|half| rest.strip_prefix(half)).unwrap_or(rest).trim();
+    if !zone.contains(|c: char| c.is_ascii_alphabetic() || "+-".contains(c)) {
+        return Ok(());
+    }
+    let utc_minute = || {
+        let hour: i32 = before.rsplit(|c: char| !c.is_ascii_digit()).next()?.parse().ok()?;
+        let hour =
+            half.map_or(hour, |it| (hour % 12).saturating_add(if it == "pm" { 12 } else { 0 }));
+        let minute = hour.checked_mul(60)?.checked_add(after.get(..2)?.parse().ok()?)?;
+        minute.checked_sub(zone_minutes(zone)?)
+    };
+    let utc_minute =
+        utc_minute().ok_or("has an unclear time zone; write it as +08:00, or leave it out")?;
+    match day_offset.and_then(|offset| zone_minutes(&offset.to_string())) {
+        Some(offset) if !(0..DAY_MINUTES).contains(&utc_minute.saturating_add(offset)) => Err(
+            "is on another day in the cluster's time zone; write that business day, without a zone",
+        ),
+        _ => Ok(()),
+    }
+}
+
+/// Reads `z`, `utc`, `+08`, `+0800` or `gmt+8:00`. Names such as `cst` stand for several zones.
+fn zone_minutes(zone: &str) -> Option<i32> {
+    let offset = ["z", "utc", "gmt"].iter().find_map(|it| zone.strip_prefix(it)).unwrap_or(zone);
+    let Some(digits) = offset.strip_prefix(['+', '-']) else {
+        return offset.is_empty().then_some(0);
+    };
+    let packed =
+        || if digits.len() == 4 { digits.split_at_checked(2) } else { Some((digits, "0")) };
+    let (hours, minutes) = digits.split_once(':').or_else(packed)?;
+    let [hours, minutes] = [hours, minutes].map(|it| it.parse::<u8>().ok().map(i32::from));
+    let minutes = hours?.checked_mul(60)?.checked_add(minutes?)?;
+    if offset.starts_with('-') { minutes.checked_neg() } else { Some(minutes) }
+}
+
+/// The date as it is written, without the time that may follow it.
 fn read(cell: &str, order: Option<DateOrder>) -> Result<ValueDate, &'static str> {
     let cell = fold(cell);
     let words = words(&cell);
@@ -120,6 +163,20 @@ mod tests {
         }
         assert_eq!(read("01.03.2026", Some(DateOrder::DayFirst)), wanted);
         assert_eq!(read("3/1/2026 9:30 PM", Some(DateOrder::MonthFirst)), wanted);
+    }
+
+    #[test]
+    fn a_time_with_a_zone_must_be_on_its_business_day() {
+        let check = |time| check_zone(&format!("2026-03-01{time}"), Some(DayOffset::DEFAULT));
+        for time in
+            ["", " 23:59", "T15:59:59.5Z", "T23:00:00+08:00", " 12:10 AM GMT+8", " 9:00 -0500"]
+        {
+            assert_eq!(check(time), Ok(()), "{time}");
+        }
+        for time in ["T16:00:00Z", " 4:00 PM UTC", "T00:30+09:00", " 11:00 -05"] {
+            assert!(check(time).unwrap_err().contains("another day"), "{time}");
+        }
+        assert!(check(" 09:00 CST").unwrap_err().contains("unclear"));
     }
 
     #[test]

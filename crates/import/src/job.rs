@@ -8,7 +8,7 @@ use app::exit::Failure;
 use app::output::{Screen, money};
 use clap::ValueEnum;
 use encoding_rs::Encoding;
-use ledger::AMOUNT_MAX;
+use ledger::{AMOUNT_MAX, DayOffset};
 use rust_decimal::Decimal;
 use sha2::{Digest, Sha256};
 use spreadsheet::{Options, PaymentColumns, Source, Table};
@@ -75,6 +75,8 @@ pub struct Import {
     pub(super) report: Report,
     /// Empty until the cluster has been asked.
     pub(super) earlier_encodings: Vec<&'static Encoding>,
+    /// The cluster's, once it has been asked.
+    pub(super) day_offset: Option<DayOffset>,
     began: Instant,
 }
 
@@ -110,6 +112,7 @@ impl Job {
             periods,
             report,
             earlier_encodings: Vec::new(),
+            day_offset: None,
             began,
         })
     }
@@ -128,7 +131,7 @@ impl Import {
     pub(super) fn read(&self) -> Result<Plan, Failure> {
         let layout = self.map.layout();
         let table = Table::open(&self.source, &self.job.format, &layout)?;
-        let reading = self.map.bind(table.titles()).map_err(|cause| {
+        let mut reading = self.map.bind(table.titles()).map_err(|cause| {
             match layout.titles.iter().find_map(|title| table.column(title).err()) {
                 Some(missing) => {
                     Failure::config(missing.message()).with_hint(missing.hint().unwrap_or_default())
@@ -136,6 +139,9 @@ impl Import {
                 None => Failure::config(format!("{}: {cause}", self.job.map.display())),
             }
         })?;
+        if let Some(dates) = &mut reading.dates {
+            dates.day_offset = self.day_offset;
+        }
         layout.titles.iter().try_for_each(|title| table.check_title(title))?;
         let mut names: Vec<_> = reading.names().cloned().collect();
         names.sort_by_key(|column| column.number);

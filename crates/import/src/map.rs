@@ -316,7 +316,11 @@ impl Map {
         };
         let dates = optional("value_date", payment.value_date.as_deref())?;
         Ok(Reading {
-            dates: dates.map(|column| DateColumn { column, order: payment.date_order }),
+            dates: dates.map(|column| DateColumn {
+                column,
+                order: payment.date_order,
+                day_offset: None,
+            }),
             annotation: AnnotationColumns {
                 memo: optional("memo", payment.memo.as_deref())?,
                 reference: optional("reference", payment.reference.as_deref())?,

@@ -38,13 +38,16 @@ impl Import {
     /// # Errors
     /// When a check stops the run, or a file or the cluster's history cannot be used. The outcomes of payments are in the summary.
     pub fn pay<'a>(
-        self,
+        mut self,
         client: &'a Client,
         batch: String,
         timeout: Duration,
         interrupted: LocalBoxFuture<'a, ()>,
     ) -> LocalBoxFuture<'a, Result<Summary, Failure>> {
         Box::pin(async move {
+            if self.map.has_dates() {
+                self.day_offset = Some(client.day_offset().await?);
+            }
             let cluster = (&SessionSink::new(client, batch), &ClusterHistory(client));
             self.carry_out(cluster, timeout, interrupted).await
         })

@@ -141,3 +141,13 @@ fn a_workbook_is_read_exactly() {
     write("#1.005", 1);
     home.fails(IMPORT, 2, &["row 2", "3 decimals"]);
 }
+
+#[test]
+fn a_time_that_is_on_another_business_day_is_a_bad_row() {
+    let home = Workspace::start();
+    home.write("map.toml", MAP.replace("[payment]", "[payment]\nvalue_date = 'at'"));
+    home.write("in.csv", "from,to,amount,at\nt,a,5,2024-03-01T16:00:00Z\n");
+    home.fails(IMPORT, 2, &["row 2", "another day in the cluster's time zone"]);
+    home.write("in.csv", "from,to,amount,at\nt,a,5,2024-03-01T15:59:00Z\n");
+    assert_eq!(home.import(""), [500, 0]);
+}
