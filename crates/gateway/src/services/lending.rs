@@ -105,6 +105,7 @@ impl Importer<'_> {
         self.check_id().await?;
         let line = self.find(loan.order()).await?;
         if let Some(earlier) = self.record().await? {
+            self.check_figures().await?;
             return Ok(loan.view(earlier, true));
         }
         let rejected = |why| status::rejection(&why, false);
@@ -126,6 +127,13 @@ impl Importer<'_> {
             return Ok(loan.view(expected, false));
         }
         let is_new = self.write(line.is_none(), caller).await?;
+        if is_new {
+            // Only after the import, because a loan that was rejected may be corrected.
+            let figures = loan.figures().to_intent(grant.context()).map_err(refused)?;
+            api.writer.write_once(figures, deadline).await?;
+        } else {
+            self.check_figures().await?;
+        }
         Ok(loan.view(read(self.record().await?)?, !is_new))
     }
 
@@ -151,12 +159,24 @@ impl Importer<'_> {
 
     /// Refuses an id that is tied to another line.
     async fn check_id(&self) -> Result<(), Status> {
-        let own = self.loan.bookmark();
+        let line = self.other_content(self.loan.bookmark()).await?;
+        line.map_or(Ok(()), |line| Err(refused(self.loan.taken_by(&line))))
+    }
+
+    /// Refuses a loan that was imported with other figures.
+    async fn check_figures(&self) -> Result<(), Status> {
+        let figures = self.other_content(self.loan.figures()).await?;
+        figures.map_or(Ok(()), |_| Err(refused(self.loan.changed())))
+    }
+
+    /// What the bookmark holds, if it exists with other content.
+    async fn other_content(
+        &self,
+        own: v1::CreateBookmarkRequest,
+    ) -> Result<Option<String>, Status> {
         let found = self.find(bookmark_id(self.grant.tenant, &own.name).map_err(refused)?).await?;
-        match found.as_ref().and_then(|order| bookmark::content(&order.body)) {
-            Some(line) if line != own.content => Err(refused(self.loan.taken_by(line))),
-            Some(_) | None => Ok(()),
-        }
+        let content = found.as_ref().and_then(|order| bookmark::content(&order.body));
+        Ok(content.filter(|content| *content != own.content).map(str::to_owned))
     }
 
     async fn find(&self, id: OrderId) -> Result<Option<Order>, Status> {

@@ -15,6 +15,7 @@ use products::credit::line::PLANS_MAX;
 use products::tables::CASH_LOAN;
 use serde_json::json;
 use spreadsheet::{DateOrder, Options};
+use wire::convert::lending::LoanImport;
 
 use super::loan_file::{self, BadRows, Loan};
 use crate::commands::api_view::View;
@@ -28,7 +29,7 @@ const CALLS_AT_ONCE: usize = 32;
 ///
 /// The columns are loan_id, account, principal, periods, model, start_date and paid_periods, and optionally rate,
 /// day_count, bill_day, arrears, penalties and product. Nothing is imported unless every row is good. A loan that was
-/// imported before is skipped, so it is safe to run the command again.
+/// imported before with the same figures is skipped, so it is safe to run the command again.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore credit import loans.csv --currency CNY --dry-run")]
 #[expect(clippy::doc_markdown, reason = "the text is the command's help")]
@@ -141,7 +142,12 @@ async fn check(
         let request = ImportLoanRequest { validate_only: true, ..loan.request.clone() };
         for loan_id in loan.other_ids.clone() {
             let answer = send(client, ImportLoanRequest { loan_id, ..request.clone() }).await;
-            if !matches!(answer, Ok(Err(_) | Ok(ImportedLoan { already_imported: false, .. }))) {
+            let is_unknown = match &answer {
+                Ok(Ok(loan)) => !loan.already_imported,
+                Ok(Err(why)) => !why.contains(LoanImport::CHANGED),
+                Err(_) => false,
+            };
+            if !is_unknown {
                 return (answer, loan);
             }
         }

@@ -75,12 +75,14 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
     assert_eq!(json!([line["days_past_due"], line["limit"]["amount"]]), json!([37, 0]));
     assert_eq!(scene.json("account show me")["balance"]["amount"], 50_000, "nothing is paid out");
 
-    // Import the file as a spreadsheet would save it a month later, and then again with a loan
+    // Import the file as a spreadsheet would save it, then with later figures, and then with a loan
     // moved to another shard.
     let saved = format!("Loans\n{}\n", HEADER.replace(',', ";"));
-    scene.write_loans(&format!("{saved}7;me;1.200,00;12;Flat fee;0 %;01.07.2026;5;;\n"));
+    scene.write_loans(&format!("{saved}7;me;1.200,00;12;Flat fee;0 %;01.07.2026;4;150,00;2,00\n"));
     let again = scene.import("--date-order dmy");
     assert_eq!(json!([again["imported"], again["already_imported"]]), json!([0, 1]));
+    scene.write_loans(&format!("{HEADER}\n7,me,1200,12,flat-fee,0%,2026-07-01,5,,\n"));
+    scene.fails("credit import loans.csv --currency CNY", "was imported with other figures");
     scene.write_loans(&format!("{HEADER}\na-2,me,1200,12,flat-fee,0%,2026-07-01,6,,\n"));
     scene.fails("credit import loans.csv --currency CNY", SHOP);
 

@@ -1,7 +1,7 @@
 //! Reads a running loan, tries it, and builds the commands that import it.
 
 use ledger::directory::is_name;
-use ledger::{Command, Currency, Directory, Order, OrderId, Rejection, TenantId, Time};
+use ledger::{Command, Currency, Directory, Order, OrderId, Rejection, TenantId, Time, codec};
 use products::BusinessDate;
 use products::credit::line::{ImportError, ImportedLoan, Pricing, RunningLoan};
 use products::credit::order::{Action, Body, Import, LOAN_ID_BYTES_MAX, Terms};
@@ -24,6 +24,9 @@ pub struct LoanImport {
 }
 
 impl LoanImport {
+    /// How the error of [`Self::changed`] gives its cause.
+    pub const CHANGED: &'static str = "was imported with other figures";
+
     pub fn read(
         asked: &v1::ImportLoanRequest,
         context: TenantContext<'_>,
@@ -91,6 +94,22 @@ impl LoanImport {
     pub fn bookmark(&self) -> v1::CreateBookmarkRequest {
         let (name, content) = (format!("credit-import/{}", self.import.id), self.line.to_string());
         v1::CreateBookmarkRequest { name, content }
+    }
+
+    /// The bookmark that holds the loan as it was imported. Its line keeps only what is still owed.
+    #[must_use]
+    pub fn figures(&self) -> v1::CreateBookmarkRequest {
+        let mut bytes = Vec::new();
+        codec::put_cold(&self.import.loan, &mut bytes);
+        let name = format!("credit-import-figures/{}", self.import.id);
+        v1::CreateBookmarkRequest { name, content: hex::encode(bytes) }
+    }
+
+    /// The error for a loan that differs from its [figures](Self::figures).
+    #[must_use]
+    pub fn changed(&self) -> Refusal {
+        let expected = "the figures of that import, and book later changes on the loan's line";
+        Refusal::field("loan_id", invalid::text(&self.import.id, Self::CHANGED, expected))
     }
 
     /// The error for a loan whose id is tied to another line.
