@@ -31,6 +31,7 @@ use crate::budget::Budget;
 use crate::dial::Dial;
 use crate::meter::Meter;
 use driver::Driver;
+pub(crate) use driver::STALLED_AFTER;
 use routes::Routes;
 use search::Search;
 

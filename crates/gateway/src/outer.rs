@@ -4,14 +4,17 @@
 //! deadline, its trace, and its count against the rate limit. They reach the method in a
 //! task-local, which no remote caller can set.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use runtime::Instant;
 
+use crate::pool::TenantPermit;
 use crate::trace::Traced;
 
 tokio::task_local! {
     static OUTER: Outer;
+    static PERMIT: Cell<Option<TenantPermit>>;
 }
 
 #[derive(Clone, Debug)]
@@ -30,5 +33,16 @@ impl Outer {
     /// Runs a method for this request.
     pub fn scope<F: Future>(self, method: F) -> impl Future<Output = F::Output> {
         OUTER.scope(self, method)
+    }
+}
+
+impl TenantPermit {
+    /// Holds the permit while a method runs, unless the method takes it to give it back earlier.
+    pub fn lend<F: Future>(self, method: F) -> impl Future<Output = F::Output> {
+        PERMIT.scope(Cell::new(Some(self)), method)
+    }
+
+    pub(crate) fn take_lent() -> Option<Self> {
+        PERMIT.try_with(Cell::take).ok().flatten()
     }
 }

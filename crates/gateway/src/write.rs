@@ -39,7 +39,7 @@ mod transactions;
 
 #[cfg(test)]
 pub(crate) use call::test_call;
-pub(crate) use call::{Call, Finished, FrameDone, Way};
+pub(crate) use call::{Call, Finished, FrameDone, LARGE_CALL_REQUESTS, Way};
 pub use call::{Caller, Sender};
 pub(crate) use error::WriteResult;
 pub use error::{Halt, WriteError, Written};

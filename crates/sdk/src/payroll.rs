@@ -27,6 +27,7 @@ impl Payroll {
             batch: batch.into(),
             amount: Some(total.into()),
             rows: Vec::new(),
+            allow_repeats: false,
         };
         Self { message }
     }
@@ -36,6 +37,13 @@ impl Payroll {
     pub fn with_row(mut self, id: impl Into<String>, receiver: AccountId, amount: Amount) -> Self {
         let (account, units_minor) = (account_name(receiver), units(amount));
         self.message.rows.push(v1::PayrollRow { id: id.into(), account, units_minor });
+        self
+    }
+
+    /// Pays a new id although an earlier part of the batch has sent its account the same amount.
+    #[must_use]
+    pub fn allowing_repeats(mut self) -> Self {
+        self.message.allow_repeats = true;
         self
     }
 
@@ -57,8 +65,8 @@ impl Payroll {
 impl Client {
     /// Pays each row independently and returns one result per row, in order. Retries like [`Client::send`].
     ///
-    /// Every row gets [`Error::Refused`] if any row is invalid, the rows do not add up, or the payer cannot cover the
-    /// rows not sent before. An earlier call may still have paid those rows: only [`Error::Rejected`] is final. An
+    /// Every row gets [`Error::Refused`] if any row is invalid, the rows do not add up, the payer cannot cover the
+    /// rows not sent before, or a row repeats an earlier call's under a new id. An earlier call may still have paid those rows: only [`Error::Rejected`] is final. An
     /// empty payroll returns a single refusal.
     pub async fn send_payroll(&self, payroll: &Payroll) -> Vec<Result<Posted, Error>> {
         let count = payroll.message.rows.len();

@@ -117,7 +117,7 @@ pub use passwords::{
     NewPassword, Password, PasswordIntent, PasswordOwner, new_password, shown_password,
 };
 pub use payments::{CODE, NewPayment, collected_charge, given_up, new_payment};
-pub use payroll::{new_payroll, payroll_key, payroll_name};
+pub use payroll::{NewPayroll, PayrollJournal, new_payroll, payroll_key, payroll_name};
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};
 pub use reads::{
     account, account_id, hold, hold_id, limited_account, money, named_account, page_size, position,

@@ -79,7 +79,7 @@ const SLOW_BY: Duration = Duration::from_millis(25);
 const SLOW_FOR: Duration = Duration::from_secs(1);
 
 /// A group that has had no leader or given no outcome for this long has stalled. An election takes less.
-const STALLED_AFTER: Duration = Duration::from_secs(3);
+pub(crate) const STALLED_AFTER: Duration = Duration::from_secs(3);
 
 /// Drives the link of the group whose first shard is `shard`. It sleeps while there is no such
 /// group.

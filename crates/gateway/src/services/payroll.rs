@@ -1,7 +1,10 @@
-//! Payroll (商家转账到零钱): a named batch of transfers from one account. Only the rows' outcomes are
-//! stored.
+//! Payroll (商家转账到零钱): a named batch of transfers from one account.
 
-use futures::future::try_join_all;
+mod journal;
+
+use std::pin::pin;
+
+use futures::future::{Either, select, try_join_all};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{Intent, Refusal, invalid, new_payroll};
@@ -10,9 +13,10 @@ use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::write::{Caller, Halt};
+use crate::pool::TenantPermit;
+use crate::write::{Caller, Halt, LARGE_CALL_REQUESTS};
 
-/// Concurrent outcome look-ups. The longest payroll takes 128 rounds.
+/// Concurrent look-ups. The outcomes of the longest payroll take 128 rounds.
 const AT_ONCE: usize = 64;
 
 impl Api {
@@ -25,13 +29,31 @@ impl Api {
         caller: Caller,
     ) -> Result<Vec<v1::Outcome>, Status> {
         grant.charge_one().map_err(status::rate_limited)?;
-        let transfers = new_payroll(asked, grant.context()).map_err(refused)?;
-        let admitted = grant.charge(transfers.len().saturating_sub(1)).saturating_add(1);
-        self.check_payer(grant, asked, &transfers, caller.deadline).await?;
-        let transfers = transfers.into_iter().enumerate().map(|(place, transfer)| {
+        let payroll = new_payroll(asked, grant.context()).map_err(refused)?;
+        let count = payroll.transfers.len();
+        let admitted = grant.charge(count.saturating_sub(1)).saturating_add(1);
+        // The checks may wait long for a stalled group, so a large payroll trades its permit for room in the budget.
+        let is_large = count >= LARGE_CALL_REQUESTS;
+        let room = is_large.then(|| self.router.reserve(grant.tenant, count)).flatten();
+        let permit = TenantPermit::take_lent().filter(|_| is_large && room.is_none());
+        let checks = Box::pin(async {
+            self.check_payer(grant, asked, &payroll.transfers, caller.deadline).await?;
+            self.record_rows(asked, &payroll, caller.deadline).await
+        });
+        if is_large {
+            let stall = pin!(self.router.must_give_way(payroll.journal.payer.slot()));
+            match select(checks, stall).await {
+                Either::Left((checked, _)) => checked?,
+                Either::Right(_) => return Err(status::failure(Failure::NoLeader, None)),
+            }
+        } else {
+            checks.await?;
+        }
+        drop(room);
+        let transfers = payroll.transfers.into_iter().enumerate().map(|(place, transfer)| {
             if place < admitted { Ok(transfer) } else { Err(Halt::Failed(Failure::RateLimited)) }
         });
-        self.writer.write_batch(transfers.collect(), None, caller).await
+        self.writer.write_batch_with(permit, transfers.collect(), None, caller).await
     }
 
     /// A rejection is final, so do not start a batch that the payer clearly cannot afford. Rows

@@ -28,7 +28,7 @@ use crate::trace::Traced;
 const NAMED_LIMITS_MAX: usize = 1;
 
 /// It takes more than 500 smaller calls to fill the gateway's budget.
-const LARGE_CALL_REQUESTS: usize = 256;
+pub(crate) const LARGE_CALL_REQUESTS: usize = 256;
 
 /// The state of one request of a call.
 #[derive(Debug)]

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use group_commit::{Lane, Priority};
 use ledger::{Answer, Command, OrderId, Request, Shards, Slot, TenantId};
+use runtime::Instant;
 use tokio::sync::oneshot;
 use tonic::Status;
 use wire::convert::{Intent, Refusal};
@@ -15,7 +17,7 @@ use super::call::{Caller, Finished, Opening, Way};
 use super::error::Halt;
 use crate::budget::{Budget, Permit};
 use crate::ended_envelopes::EndedEnvelopes;
-use crate::link::{Link, Unqueued};
+use crate::link::{Link, STALLED_AFTER, Unqueued};
 use crate::meter::Meter;
 use crate::priority;
 use crate::trace::Sampling;
@@ -29,6 +31,9 @@ const LEG_BYTES: usize = 40;
 
 /// With fewer requests in flight, nothing waits for long, and it is not worth looking up which claims are late.
 const BUSY_REQUESTS: usize = 4_096;
+
+/// How often a waiting call looks whether its group has stalled.
+const STALL_CHECK_EVERY: Duration = Duration::from_millis(100);
 
 /// One of this many frames keeps its late claims even in a crowd, so that they are never all refused.
 const SPARED_EVERY: usize = 16;
@@ -98,6 +103,25 @@ impl Router {
         requests: usize,
     ) -> bool {
         !self.budget.has_room(tenant, priority, requests)
+    }
+
+    /// Counts requests that are not yet queued against the budget. `None` if they do not fit.
+    pub(crate) fn reserve(&self, tenant: TenantId, requests: usize) -> Option<Permit> {
+        let mut permit = Permit::empty(Arc::clone(&self.budget));
+        (0..requests).all(|_| permit.grow(tenant, Priority::default(), 0)).then_some(permit)
+    }
+
+    /// Returns when a large call that waits for a slot's group should give its room to others, as its requests would.
+    pub(crate) async fn must_give_way(&self, slot: Slot) {
+        let began = Instant::now();
+        loop {
+            runtime::sleep(STALL_CHECK_EVERY).await;
+            let is_stalled = self.link(slot).leader().borrow().is_none()
+                || Instant::now().saturating_duration_since(began) >= STALLED_AFTER;
+            if is_stalled && self.budget.is_crowded() {
+                return;
+            }
+        }
     }
 
     /// Whether the links of all shards refuse a lane's new requests.

@@ -251,7 +251,7 @@ impl Default for Batches {
 /// A permit for one batch. It is taken before the body is read, because a parsed 4 MiB body takes
 /// several times that.
 #[derive(Debug)]
-pub(super) struct Room(TenantPermit);
+pub(super) struct Room(pub(super) TenantPermit);
 
 impl FromRequest for Room {
     type Error = Problem;

@@ -3,13 +3,12 @@
 
 use actix_web::HttpResponse;
 use actix_web::web::Payload;
-use prost::Message;
 use transcode::Route;
 use wire::proto::v1;
 
 use super::batch::{Outcomes, Room};
 use super::derived::typed;
-use super::extract::{BODY_BYTES_MAX, Call};
+use super::extract::Call;
 use super::outcome::{Answer, Outcome};
 use super::place::Place;
 
@@ -20,9 +19,8 @@ pub(super) async fn submit(
     payload: Payload,
 ) -> Answer {
     let request = call.admit(route, payload).await?;
-    // A small payroll keeps no permit, because it may wait long for a stalled group.
-    let _room = (request.message.encoded_len() > BODY_BYTES_MAX).then_some(room);
-    let v1::SubmitPayrollResponse { outcomes } = typed(&call.invoke(route, &request).await?.0)?;
+    let answer = room.0.lend(call.invoke(route, &request)).await?;
+    let v1::SubmitPayrollResponse { outcomes } = typed(&answer.0)?;
     let show = |(at, outcome)| Outcome::shown(outcome, |_| Place::Body(format!("/rows/{at}")));
     let outcomes = outcomes.into_iter().enumerate().map(show).collect();
     Ok(HttpResponse::Ok().json(Outcomes { outcomes, results: Vec::new() }))

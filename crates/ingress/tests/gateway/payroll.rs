@@ -47,7 +47,8 @@ async fn each_row_is_paid_once() {
     };
     let rows = [("a", 100), ("b", 101), ("c", 60)].map(row).to_vec();
     let (payer_account, batch, amount) = (shop.clone(), "12".into(), Some(yuan(261)));
-    let asked = v1::SubmitPayrollRequest { payer_account, batch, amount, rows };
+    let asked =
+        v1::SubmitPayrollRequest { payer_account, batch, amount, rows, allow_repeats: false };
     let gateway = Endpoint::from_shared(format!("http://{}", cluster.address)).unwrap();
     let mut client = ChargesClient::new(gateway.connect_lazy());
     for _ in 0..2 {
@@ -79,4 +80,31 @@ async fn the_sdk_gives_each_row_its_result() {
     assert_eq!(send(30, &[("a", 10), ("b", 20)]).await, ["paid"; 2]);
     assert_eq!(send(71, &[("c", 40), ("b", 21), ("a", 10)]).await, ["paid", "KEY_REUSED", "again"]);
     assert_eq!((cluster.balance(&shop), cluster.balance(&lin)), (230, 71));
+}
+
+#[tokio::test]
+async fn a_paid_row_is_not_paid_again_under_a_new_id() {
+    let mut cluster = Cluster::start().await;
+    let (shop, lin) = (cluster.wallet("shop", 900).await, cluster.wallet("lin", 1).await);
+    let nobody = format!("acc_{:032x}", 1);
+    let mut http = Http::connect(&cluster.http).await;
+    let mut send = async |rows: &[(&str, &String)], allow_repeats: bool| {
+        let row =
+            |(id, to): &(&str, &String)| json!({ "id": id, "account": to, "units_minor": 100 });
+        let body = json!({ "payer_account": shop, "batch": "12", "allow_repeats": allow_repeats,
+            "rows": rows.iter().map(row).collect::<Vec<_>>(),
+            "amount": { "amount": rows.len() * 100, "currency": "CNY" } });
+        http.post("/v1/payrolls", "", &body).await
+    };
+    send(&[("001", &lin), ("002", &nobody)], false).await;
+    assert_eq!(send(&[("2", &nobody), ("1", &lin)], false).await.places(), ["/rows/1/id"]);
+    assert_eq!(send(&[("2", &nobody)], false).await.status, 200, "that row was rejected");
+    assert_eq!(cluster.balance(&lin), 101);
+
+    // Beside the paid row it is a second payment, which can then be sent alone.
+    for rows in [&[("001", &lin), ("1", &lin)][..], &[("1", &lin)]] {
+        assert_eq!(send(rows, false).await.status, 200);
+    }
+    send(&[("3", &lin)], true).await;
+    assert_eq!(cluster.balance(&lin), 301);
 }

@@ -110,6 +110,32 @@ async fn large_batches_that_wait_for_a_stalled_group_keep_no_other_batch_out() {
     assert_eq!(cluster.vitals.requests_in_flight(), 8_000, "they go on waiting");
 }
 
+/// Sends a payroll between two unknown accounts of a shard, and returns the error's code.
+async fn send_payroll(address: String, shard: u16, count: usize) -> String {
+    let [payer, payee] = [1, 2].map(|it| format!("acc_{:032x}", 0x800 * shard + it));
+    let row = |n: usize| json!({ "id": n.to_string(), "account": payee, "units_minor": 1 });
+    let body = json!({
+        "payer_account": payer,
+        "batch": "december",
+        "amount": { "amount": count, "currency": "CNY" },
+        "rows": Vec::from_iter((0..count).map(row)),
+    });
+    let headers = [("Grpc-Timeout", "60S"), ("Content-Type", "application/json")];
+    let (mut http, body) = (Http::connect(&address).await, body.to_string());
+    http.send("POST", "/v1/payrolls", &headers, Some(body.as_bytes())).await.code()
+}
+
+#[tokio::test]
+async fn large_payrolls_that_wait_for_a_stalled_group_keep_no_other_payroll_out() {
+    let cluster = with_a_stalled_group().await;
+    for waiting in 1..=16 {
+        tokio::spawn(send_payroll(cluster.http.clone(), 1, 1_500));
+        until(|| cluster.vitals.requests_in_flight() == 1_500 * waiting).await;
+    }
+    assert_eq!(send_payroll(cluster.http.clone(), 0, 1_500).await, "ACCOUNT_NOT_FOUND");
+    assert_eq!(cluster.vitals.requests_in_flight(), 24_000, "they go on waiting");
+}
+
 #[tokio::test]
 async fn full_batches_stop_waiting_for_a_stalled_group_before_they_fill_the_gateway() {
     let cluster = with_a_stalled_group().await;

@@ -3,9 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use ledger::Command;
+use ledger::{AccountId, Command, OrderId, TenantId};
+use products::bookmark::CONTENT_BYTES_MAX;
+use sha2::{Digest, Sha256};
 
+use super::bookmarks::new_bookmark;
 use super::context::TenantContext;
+use super::derive::bookmark_in;
 use super::fields::Fields;
 use super::invalid;
 use super::names::key;
@@ -18,6 +22,55 @@ use crate::proto::v1;
 const NAME_BYTES_MAX: usize = 64;
 const NAME: &str = "1 to 64 bytes without spaces";
 
+/// Enough to tell the rows of one batch apart. A collision would only refuse a row.
+const CONTENT_HASH_BYTES: usize = 8;
+
+/// A valid payroll. Its lists are in the order of its rows.
+#[derive(Debug)]
+pub struct NewPayroll {
+    pub transfers: Vec<Intent>,
+    /// A hash of each row's account and amount. It is stored.
+    pub contents: Vec<String>,
+    pub journal: PayrollJournal,
+}
+
+/// The rows that calls have sent in one batch, as numbered bookmarks on the payer's shard. A line has a row's id and content.
+#[derive(Debug)]
+pub struct PayrollJournal {
+    pub tenant: TenantId,
+    pub payer: AccountId,
+    pub batch: String,
+}
+
+impl PayrollJournal {
+    #[must_use]
+    pub fn page(&self, number: usize) -> OrderId {
+        let name = format!("{} {} {number}", self.payer, self.batch);
+        bookmark_in(b"paycore/wage", self.tenant, name.as_bytes(), self.payer.slot())
+    }
+
+    /// The requests that write rows to the pages from `first` on.
+    #[must_use]
+    pub fn append(&self, first: usize, rows: &[(&str, &str)]) -> Vec<Intent> {
+        let mut pages: Vec<String> = Vec::new();
+        for line in rows.iter().map(|(id, content)| format!("{id} {content}\n")) {
+            match pages.last_mut() {
+                Some(page) if page.len().saturating_add(line.len()) <= CONTENT_BYTES_MAX => {
+                    page.push_str(&line);
+                }
+                _ => pages.push(line),
+            }
+        }
+        let numbered = (first..).zip(pages);
+        numbered.map(|(number, page)| new_bookmark(self.tenant, self.page(number), &page)).collect()
+    }
+
+    /// The ids and contents on a page.
+    pub fn rows(page: &str) -> impl Iterator<Item = (&str, &str)> {
+        page.lines().filter_map(|line| line.split_once(' '))
+    }
+}
+
 /// Parses a payroll into one transfer for each row.
 ///
 /// # Errors
@@ -26,7 +79,7 @@ const NAME: &str = "1 to 64 bytes without spaces";
 pub fn new_payroll(
     asked: &v1::SubmitPayrollRequest,
     context: TenantContext<'_>,
-) -> Result<Vec<Intent>, Refusal> {
+) -> Result<NewPayroll, Refusal> {
     let mut fields = Fields::of(context);
     let payer = fields.account("payer_account", &asked.payer_account);
     let money = fields.money(asked.amount.as_ref());
@@ -38,6 +91,7 @@ pub fn new_payroll(
     }
     let (debit, (total, currency)) = fields.done(payer.zip(money))?;
     let (mut transfers, mut ids, mut sum) = (Vec::new(), BTreeSet::new(), 0_u64);
+    let mut contents = Vec::new();
     for (place, row) in asked.rows.iter().enumerate() {
         let mut fields = Fields::of(context);
         if payroll_name(&row.id).is_err() {
@@ -51,6 +105,9 @@ pub fn new_payroll(
         let amount = fields.amount(format!("rows[{place}].units_minor"), row.units_minor);
         let (credit, amount) = fields.done(credit.zip(amount))?;
         sum = sum.saturating_add(amount.minor());
+        let hash = Sha256::new().chain_update(credit.to_u128().to_be_bytes());
+        let hash = hash.chain_update(amount.minor().to_be_bytes()).finalize();
+        contents.push(hex::encode(hash.get(..CONTENT_HASH_BYTES).unwrap_or_default()));
         let transfer = Command::Transfer { debit, credit, amount, currency };
         let transfer = intent(key(&payroll_key(&asked.batch, &row.id))?, context.tenant, transfer);
         transfers.push(transfer.in_batch(&asked.batch)?);
@@ -64,7 +121,9 @@ pub fn new_payroll(
             ),
         ));
     }
-    Ok(transfers)
+    let journal =
+        PayrollJournal { tenant: context.tenant, payer: debit, batch: asked.batch.clone() };
+    Ok(NewPayroll { transfers, contents, journal })
 }
 
 /// The idempotency key of a row.

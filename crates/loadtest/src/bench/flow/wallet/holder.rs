@@ -236,6 +236,7 @@ impl Holder {
             batch,
             amount: Some(money(operation.rows().iter().map(|(_, amount)| amount).sum())),
             rows: operation.rows().map(row).into(),
+            allow_repeats: false,
         };
         let BatchAnswer { outcomes } = self.ask(PAYROLL, &payroll).await?;
         let heard: Vec<AttemptResult> = outcomes.into_iter().map(AttemptResult::from).collect();
