@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use ledger::ValueDate;
-use objects::{Location, Objects};
+use objects::{Lease, Location, Objects};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -36,7 +36,9 @@ pub(crate) type Files = BTreeMap<FileId, u64>;
 pub(crate) struct Destination {
     objects: Objects,
     format: Format,
+    /// A folder has a lock, and a bucket a lease.
     _lock: Option<File>,
+    lease: Option<Lease>,
 }
 
 impl Destination {
@@ -45,7 +47,18 @@ impl Destination {
             Location::Folder(folder) => Some(lock(folder)?),
             Location::Bucket { .. } => None,
         };
-        Ok(Self { objects: Objects::open(location, PATIENCE)?, format, _lock: lock })
+        let objects = Objects::open(location, PATIENCE)?;
+        Ok(Self { lease: objects.lease(), objects, format, _lock: lock })
+    }
+
+    pub(crate) fn take_lease(&self) -> Result<(), Error> {
+        Ok(self.lease.as_ref().map_or(Ok(()), Lease::take)?)
+    }
+
+    /// The store, for a change.
+    fn leased(&self) -> Result<&Objects, Error> {
+        self.lease.as_ref().map_or(Ok(()), Lease::check)?;
+        Ok(&self.objects)
     }
 
     pub(crate) fn unusable(&self, why: impl Display) -> Error {
@@ -113,12 +126,12 @@ impl Destination {
     ) -> Result<u64, Error> {
         let name = self.name(shard, file);
         let bytes = self.format.encode(table.columns, rows).map_err(|why| failed(&name, why))?;
-        self.objects.write(&name, |to| to.write_all(&bytes))?;
+        self.leased()?.write(&name, |to| to.write_all(&bytes))?;
         Ok(bytes.len() as u64)
     }
 
     pub(crate) fn delete(&self, shard: u16, files: &Files) -> Result<(), Error> {
-        Ok(self.objects.delete(files.keys().map(|file| self.name(shard, *file)).collect())?)
+        Ok(self.leased()?.delete(files.keys().map(|file| self.name(shard, *file)).collect())?)
     }
 
     /// Copies a file to `_lost/LABEL`. An earlier copy stays, since the file may have been replaced since.
@@ -145,7 +158,7 @@ impl Destination {
 
     pub(crate) fn save(&self, shard: u16, progress: &impl Serialize) -> Result<(), Error> {
         let name = progress_name(shard);
-        Ok(self.objects.write(&name, |to| to.write_all(&serde_json::to_vec(progress)?))?)
+        Ok(self.leased()?.write(&name, |to| to.write_all(&serde_json::to_vec(progress)?))?)
     }
 
     fn create(&self, name: &str, bytes: Vec<u8>) -> Result<(), Error> {

@@ -12,7 +12,7 @@ use crate::{Error, Format, Source, Summary};
 /// so it is part of the format.
 const PART_ROWS: usize = 100_000;
 
-/// An open export. It keeps other exporters out of a folder until it is dropped.
+/// An open export. It keeps other exporters out of its location until it is dropped.
 pub struct Export {
     destination: Destination,
     pub(crate) part_rows: usize,
@@ -27,6 +27,7 @@ impl Export {
     /// Exports at least everything that was booked before the call.
     pub fn update(&self, source: Source<'_>) -> Result<Summary, Error> {
         let destination = &self.destination;
+        destination.take_lease()?;
         // The first page may be in the archive, so ask for a recent one.
         let last = destination.load::<Progress>(0)?.last();
         let recent = last.map_or(Ok(None), |last| Page::after(source, 0, last))?;

@@ -9,6 +9,9 @@ pub enum Error {
     /// Another object has the name that was to be created.
     #[error("{0}: it exists already; is another process writing here?")]
     Taken(String),
+    /// Another process has the location's lease.
+    #[error("another process is writing to {0}; wait for it, or stop it")]
+    InUse(String),
     /// The object ends before the range that was asked for.
     #[error("{0}: it is shorter than expected")]
     Short(String),

@@ -10,9 +10,11 @@ mod bucket;
 mod driver;
 mod error;
 mod folder;
+mod lease;
 mod location;
 mod objects;
 
 pub use error::Error;
+pub use lease::{LEASES, Lease};
 pub use location::Location;
 pub use objects::{Download, Objects};

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use crate::bucket::Bucket;
 use crate::folder::Folder;
-use crate::{Error, Location};
+use crate::{Error, Lease, Location};
 
 /// An open store. Many threads may call it at once.
 pub struct Objects {
@@ -148,6 +148,23 @@ impl Objects {
             io::ErrorKind::AlreadyExists => Error::Taken(self.path(name)),
             _ => self.failed(name, &why),
         })
+    }
+
+    /// Whether [`Self::create`] keeps two writers apart here. It tries to create an existing small object again, with the same
+    /// bytes, because some stores ignore the condition without an error.
+    pub fn creates_exclusively(&self, existing: &str) -> Result<bool, Error> {
+        let Backend::Bucket(bucket) = &self.backend else { return Ok(true) };
+        let Some(bytes) = self.read_small(existing, u64::MAX)? else { return Ok(false) };
+        bucket
+            .refuses_to_replace(existing, &bytes.into())
+            .map_err(|why| self.failed(existing, &why))
+    }
+
+    /// A lease on a bucket's location, which is yet to be taken. `None` for a folder, which can be locked.
+    pub fn lease(&self) -> Option<Lease> {
+        let Backend::Bucket(bucket) = &self.backend else { return None };
+        let backend = Backend::Bucket(Arc::clone(bucket));
+        Some(Lease::new(Self { location: self.location.clone(), backend }))
     }
 
     /// Stores or replaces an object of any length, with what `fill` writes.

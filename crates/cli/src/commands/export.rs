@@ -95,6 +95,7 @@ fn failure(error: Error) -> Failure {
     match error {
         Error::Cluster(error) => error.into(),
         Error::Unusable(why) | Error::Store(objects::Error::Config(why)) => Failure::config(why),
+        Error::Store(why @ objects::Error::InUse(_)) => Failure::config(why.to_string()),
         Error::Store(why) => Failure::new(IO, why.to_string()),
     }
 }

@@ -46,6 +46,25 @@ impl Bucket {
         }
     }
 
+    /// Whether the store itself refuses a second write of an object, without the look-up that another writer could overtake.
+    pub(crate) fn refuses_to_replace(&self, name: &str, bytes: &Bytes) -> io::Result<bool> {
+        let is_conditional = !self.lacks_conditions.load(Ordering::Relaxed);
+        let mode = if is_conditional { PutMode::Create } else { PutMode::Overwrite };
+        let key = self.key(name)?;
+        match self.retry(|| self.creator.put_opts(&key, bytes.clone().into(), mode.clone().into()))
+        {
+            Ok(_) => Ok(false),
+            Err(why) if is_conditional && retry::is_not_implemented(&why) => {
+                self.lacks_conditions.store(true, Ordering::Relaxed);
+                self.refuses_to_replace(name, bytes)
+            }
+            Err(why @ object_store::Error::AlreadyExists { .. }) if !retry::is_transient(&why) => {
+                Ok(true)
+            }
+            Err(why) => Err(io::Error::other(why)),
+        }
+    }
+
     fn holds(self: &Arc<Self>, name: &str, bytes: &[u8]) -> io::Result<bool> {
         let found = self.read(name, None)?.filter(|(_, len)| *len == bytes.len() as u64);
         let Some((mut input, _)) = found else { return Ok(false) };

@@ -59,6 +59,8 @@ pub(crate) struct State {
     pub(crate) delayed_max: usize,
     /// A lifecycle rule expires the objects whose names begin with this.
     pub(crate) expiring: Option<&'static str>,
+    /// Whether a write replaces an object whatever its conditions, as in a versioned bucket of OSS.
+    pub(crate) ignores_conditions: bool,
     delayed: usize,
     parts: BTreeMap<String, BTreeMap<u32, Bytes>>,
     /// Header lines, by object.
@@ -219,6 +221,7 @@ impl State {
                 let number = request.query["partNumber"].parse().unwrap();
                 self.parts.entry(name).or_default().insert(number, body);
             }
+            "PUT" if self.ignores_conditions => drop(self.objects.insert(name, body)),
             "PUT"
                 if request.headers.contains_key("if-none-match")
                     && self.objects.contains_key(&name) =>

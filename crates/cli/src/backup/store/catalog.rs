@@ -6,13 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 use std::path::Path;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use app::exit::Failure;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
-use objects::{Location, Objects};
+use objects::{Lease, Location, Objects};
 use prost::Message as _;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -163,6 +164,8 @@ pub(super) fn number_of(name: &str) -> Option<u64> {
 pub(crate) struct Store {
     pub(super) objects: Objects,
     pub(crate) about: About,
+    /// Set by a writer. `None` where a taken name keeps writers apart.
+    lease: OnceLock<Option<Lease>>,
 }
 
 impl Store {
@@ -179,7 +182,7 @@ impl Store {
         if document.content.format > FORMAT {
             return Err(damaged(objects.location(), ABOUT_NAME, "it was made by a later release"));
         }
-        Ok(Self { objects, about: document.content })
+        Ok(Self { objects, about: document.content, lease: OnceLock::new() })
     }
 
     /// Opens a cluster's store, or creates it if the location is empty.
@@ -208,7 +211,7 @@ impl Store {
                 shards,
                 recipients: recipients.to_vec(),
             };
-            let store = Self { objects, about };
+            let store = Self { objects, about, lease: OnceLock::new() };
             store.create(ABOUT_NAME, &store.about, &[])?;
             return Ok(store);
         }
@@ -240,11 +243,26 @@ impl Store {
         Err(failed(self.location(), ABOUT_NAME, what))
     }
 
+    /// Keeps other writers out of a bucket that would let them replace this one's objects.
+    pub(crate) fn claim(&self) -> Result<(), Failure> {
+        if self.lease.get().is_none() {
+            let is_safe = self.objects.creates_exclusively(ABOUT_NAME).map_err(failure)?;
+            self.lease.get_or_init(|| if is_safe { None } else { self.objects.lease() });
+        }
+        let Some(Some(lease)) = self.lease.get() else { return Ok(()) };
+        lease.take().map_err(failure)?;
+        // Two first runs may both have created the store.
+        self.check_identity()
+    }
+
     /// A bucket cannot be swapped like a disk, so it is spared the request.
     fn check_before_write(&self) -> Result<(), Failure> {
         match self.location() {
             Location::Folder(_) => self.check_identity(),
-            Location::Bucket { .. } => Ok(()),
+            Location::Bucket { .. } => match self.lease.get() {
+                Some(Some(lease)) => lease.check().map_err(failure),
+                Some(None) | None => Ok(()),
+            },
         }
     }
 

@@ -22,7 +22,9 @@ pub(crate) fn is_store(location: &Location) -> bool {
 pub(super) fn failure(error: Error) -> Failure {
     match error {
         Error::Config(what) => Failure::config(what),
-        Error::Taken(_) | Error::Short(_) | Error::Failed(_) => Failure::new(IO, error.to_string()),
+        Error::Taken(_) | Error::InUse(_) | Error::Short(_) | Error::Failed(_) => {
+            Failure::new(IO, error.to_string())
+        }
     }
 }
 

@@ -144,7 +144,9 @@ impl Follower<'_> {
     /// Runs rounds until the store fails, or a single backup is complete.
     fn session(&mut self) -> Result<(), Failure> {
         let shards = self.nodes.look(self.reported_ms())?;
-        let mut writer = Writer::resume(self.open_store(shards)?)?;
+        let store = self.open_store(shards)?;
+        store.claim()?;
+        let mut writer = Writer::resume(store)?;
         self.check_cluster(&writer)?;
         self.unseen_at = Some(Instant::now());
         loop {

@@ -91,6 +91,26 @@ fn a_bucket_with_object_lock_takes_a_backup_that_passes_the_restore_check() {
 }
 
 #[test]
+fn a_bucket_without_conditional_writes_takes_one_writer_at_a_time() {
+    let (bucket, cluster) = with_bucket();
+    bucket.state().ignores_conditions = true;
+    let back_up = format!("cluster backup {LOCATION} --topology cluster.toml");
+    for (name, words, done) in [
+        ("backup", format!("{back_up} --incremental"), "complete until"),
+        ("export", format!("export {LOCATION}"), "up to date"),
+    ] {
+        cluster.json(&words);
+        let follow = format!("{} --follow", words.replace(" --incremental", ""));
+        let first = cluster.start_beside(name, cluster.command(&follow));
+        until("the first has caught up", || cluster.log_of(name).find(done));
+        let (code, _, err) = cluster.run(&words);
+        assert!(code != 0 && err.contains("another process is writing"), "{name}: {err}");
+        drop(first);
+        bucket.state().objects.clear();
+    }
+}
+
+#[test]
 fn what_the_store_has_lost_is_uploaded_again() {
     let (bucket, cluster) = with_bucket();
     let newest = |folder: &str| {
