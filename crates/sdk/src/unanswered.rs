@@ -22,32 +22,7 @@ const PAYMENTS_MAX: usize = 65_536;
 /// The field number of the idempotency key in every write.
 const KEY_FIELD: u32 = 1;
 
-/// The methods that move money again under each new key. `sdks/generator/overrides.py` has the same list.
-const PAYING_METHODS: &[&str] = &[
-    "ConvertCredit",
-    "CorrectCredit",
-    "CreateEnvelope",
-    "CreateOffer",
-    "CreateRepayment",
-    "CreateTopUp",
-    "CreateTransaction",
-    "CreateTransferReversal",
-    "CreateWithdrawal",
-    "DrawCredit",
-    "MultiTransfer",
-    "Pay",
-    "PayOutIncome",
-    "PayWithCredit",
-    "PlaceHold",
-    "PostHold",
-    "PrepayCreditPlan",
-    "RefundCreditPurchase",
-    "RepayCredit",
-    "ReturnShare",
-    "ReverseTransaction",
-    "ShareCharge",
-    "Transfer",
-];
+const PAYING_METHODS: &str = include_str!("../../wire/proto/paying_methods.txt");
 
 /// A request that moves money under an invented key.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,7 +42,7 @@ impl Payment {
             "RefundCharge" => {
                 v1::RefundChargeRequest::decode(request).ok()?.out_refund_no.is_empty()
             }
-            method => PAYING_METHODS.contains(&method),
+            method => PAYING_METHODS.lines().any(|line| line == method),
         };
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let (mut fingerprint, mut key, mut rest) = (hasher.hash_one(path), "", request);
