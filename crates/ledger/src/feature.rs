@@ -366,6 +366,8 @@ features! {
         LongRetries,
         /// Setting a webhook endpoint removes the header and the filter that the request omits.
         KeptSettings,
+        /// A judicial freeze of debits narrows an earlier judicial freeze of debits and credits.
+        WidestCourtOrders,
     }
 
     LEVEL_NEXT {

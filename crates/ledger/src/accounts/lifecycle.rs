@@ -75,6 +75,10 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         let account = self.freezable(request.tenant, id)?;
         let before = account.freezes.of(authority);
+        let is_narrowed = before == Some(FreezeScope::All) && scope != FreezeScope::All;
+        if is_narrowed && authority == Authority::Judicial && self.has(Feature::WidestCourtOrders) {
+            return Err(Rejection::AccountFrozen);
+        }
         if self.credential_of(&request.command).is_some() && before != Some(scope) {
             if before == Some(FreezeScope::All) {
                 return Err(Rejection::AccountFrozen);

@@ -367,3 +367,17 @@ fn a_closed_accounts_freeze_holds_its_unclaimed_money_from_level_3_on() {
         scene.ask(OPERATOR, release).unwrap();
     }
 }
+
+#[test]
+fn a_second_court_order_does_not_narrow_the_first() {
+    use ledger::feature::{LEVEL_5, LEVEL_6};
+
+    for (level, expected) in [(LEVEL_5, None), (LEVEL_6, Some(Rejection::AccountFrozen))] {
+        let mut scene = Scene::new(level, Layout::SameShard, 1);
+        let (account, tenant) = (scene.payer.account, scene.payer.tenant);
+        let order = |scope| Command::Freeze { account, scope, authority: Authority::Judicial };
+        scene.ask(tenant, order(FreezeScope::Debit)).unwrap();
+        scene.ask(tenant, order(FreezeScope::All)).unwrap();
+        assert_eq!(scene.ask(tenant, order(FreezeScope::Debit)).err(), expected);
+    }
+}
