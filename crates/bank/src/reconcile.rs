@@ -69,7 +69,7 @@ pub struct Reconciler {
     name: String,
     number: u16,
     shards: Shards,
-    /// Acts for the tenant whose repayments are reconciled.
+    /// Acts for the tenant that is asked first for a repayment.
     client: Client,
     /// Acts as the operator, which owns the shards' system accounts.
     books: Client,
@@ -125,8 +125,8 @@ pub enum DifferenceKind {
     /// The bank has paid, but the ledger booked the payment before this day. It may have been paid
     /// twice.
     Unbooked,
-    /// The bank has made a payment that this tenant did not request, and that cannot be booked. It
-    /// may be another tenant's.
+    /// The bank has made a payment that cannot be booked. It may belong to a tenant that the
+    /// directory does not list.
     Unasked,
     /// No repayment has the reference. The amount stays in suspense until an operator clears it.
     WrittenDown,
@@ -157,7 +157,9 @@ impl DifferenceKind {
             Self::Unheard => "paid by the bank but not yet in the ledger; now booked",
             Self::Late => "paid after the payer was refunded; booked to suspense",
             Self::Unbooked => "paid, but not booked on or after this day; check earlier days",
-            Self::Unasked => "paid, but not requested by this tenant",
+            Self::Unasked => {
+                "paid, but not requested by a listed tenant; run again with its --tenant"
+            }
             Self::WrittenDown => "unknown reference; booked to suspense until it is cleared",
             Self::Altered => "paid with a different amount or currency",
             Self::Repeated => "listed more than once",
@@ -225,7 +227,8 @@ impl Reconciler {
         let before = self.booked(from, &currencies).await?;
         let (matched, others) = self.compare(&file, &before);
         let is_retained = now < from.plus_ms(RETENTION_MS);
-        let telling = others.into_iter().map(|other| self.tell(other, is_retained));
+        let tenants = self.tenants().await?;
+        let telling = others.into_iter().map(|other| self.tell(other, &tenants, is_retained));
         let told = stream::iter(telling).buffer_unordered(AT_ONCE);
         let mut differences: Vec<Difference> = told.try_collect().await?;
         self.see_whether_booked(&mut differences, from, &currencies).await?;
@@ -234,7 +237,7 @@ impl Reconciler {
             repeated.map(|(name, listed)| difference(name, listed, DifferenceKind::Repeated)),
         );
         differences.extend(self.unlisted(date, &file, &before).await?);
-        self.correct_all((date, &file), &mut differences).await?;
+        self.correct_all((date, &file), &tenants, &mut differences).await?;
         differences.sort_by(|one, other| one.reference.cmp(&other.reference));
         let settled =
             if is_over { self.settle(date, &file, &currencies).await? } else { Vec::new() };
@@ -336,9 +339,34 @@ impl Reconciler {
         }
     }
 
+    /// The operator, and the tenants that have a name, a rate or a key in the directory.
+    async fn tenants(&self) -> Result<BTreeSet<u32>, Error> {
+        let directory = self.books.directory().await?;
+        let named = directory.tenants.iter().map(|it| it.tenant);
+        Ok(named.chain(directory.api_keys.iter().map(|it| it.tenant)).chain([0]).collect())
+    }
+
+    /// A client for the tenant that has the repayment, or else the caller's own.
+    async fn client_for(&self, id: RepaymentId, tenants: &BTreeSet<u32>) -> Result<Client, Error> {
+        let others = tenants.iter().map(|it| self.client.clone().for_tenant(TenantId(*it)));
+        for client in std::iter::once(self.client.clone()).chain(others) {
+            match client.repayment(id, Freshness::Linearizable).await {
+                Ok(found) if found.kind != RepaymentKind::Unasked => return Ok(client),
+                Ok(_) | Err(Error::Rejected { .. }) => {}
+                Err(why) => return Err(why),
+            }
+        }
+        Ok(self.client.clone())
+    }
+
     /// Reports a listed payment to the ledger, if it was requested from this bank. An unknown
     /// repayment counts as lost only while the ledger retains those of the payment's day.
-    async fn tell(&self, other: Difference, is_retained: bool) -> Result<Difference, Failure> {
+    async fn tell(
+        &self,
+        other: Difference,
+        tenants: &BTreeSet<u32>,
+        is_retained: bool,
+    ) -> Result<Difference, Failure> {
         if other.what != DifferenceKind::Unheard {
             return Ok(other);
         }
@@ -346,7 +374,8 @@ impl Reconciler {
         let Some((id, side)) = read_reference(&other.reference) else {
             return self.write_down(other).await;
         };
-        let found = match self.client.repayment(id, Freshness::Linearizable).await {
+        let client = self.client_for(id, tenants).await?;
+        let found = match client.repayment(id, Freshness::Linearizable).await {
             Ok(found) if found.kind != RepaymentKind::Unasked => found,
             Ok(_) | Err(Error::Rejected { .. }) if is_retained => {
                 return self.write_down(other).await;
@@ -366,13 +395,13 @@ impl Reconciler {
         if !is_same {
             return Ok(Difference { what: DifferenceKind::Altered, ..other });
         }
-        match self.client.resolve_repayment((id, side == Bank::Payers), true).await {
+        match client.resolve_repayment((id, side == Bank::Payers), true).await {
             Ok(_) => {}
             Err(Error::Rejected { .. }) => return Ok(unasked),
             Err(why) => return Err(why.into()),
         }
         // Another result may have arrived meanwhile, so read the current state.
-        let what = match self.client.repayment(id, Freshness::Linearizable).await?.state {
+        let what = match client.repayment(id, Freshness::Linearizable).await?.state {
             RepaymentState::Refunded if side == Bank::Cards => DifferenceKind::Late,
             RepaymentState::Unpaid
             | RepaymentState::UnderWay

@@ -5,6 +5,8 @@
 //! listed twice or in another currency has no definite difference. A payment counts as missing only
 //! after every file that could list it is complete and has been read.
 
+use std::collections::BTreeSet;
+
 use client::{Error, Freshness};
 use products::BusinessDate;
 use products::repayment::Bank;
@@ -18,12 +20,13 @@ impl Reconciler {
     pub(super) async fn correct_all(
         &self,
         day: (BusinessDate, &DayFile),
+        tenants: &BTreeSet<u32>,
         differences: &mut [Difference],
     ) -> Result<(), Failure> {
         for difference in differences {
-            match self.correct(day, difference).await {
+            match self.correct(day, tenants, difference).await {
                 Ok(name) => difference.suspense = name,
-                // The payment belongs to another tenant, is not booked as paid, or was already
+                // The payment belongs to an unlisted tenant, is not booked as paid, or was already
                 // corrected.
                 Err(Error::Rejected { .. }) => {}
                 Err(why) => return Err(why.into()),
@@ -35,6 +38,7 @@ impl Reconciler {
     async fn correct(
         &self,
         (date, file): (BusinessDate, &DayFile),
+        tenants: &BTreeSet<u32>,
         Difference { reference, amount, currency, what, .. }: &Difference,
     ) -> Result<Option<String>, Error> {
         // An `Unbooked` payment may have been corrected as missing on an earlier day.
@@ -45,7 +49,8 @@ impl Reconciler {
         let Some((id, side)) = read_reference(reference).filter(|_| differs) else {
             return Ok(None);
         };
-        let found = self.client.repayment(id, Freshness::Linearizable).await?;
+        let client = self.client_for(id, tenants).await?;
+        let found = client.repayment(id, Freshness::Linearizable).await?;
         let listed = if *what == DifferenceKind::Unlisted {
             let is_whole = file.through_ms >= date.plus_days(1).start().0;
             let were_read = |at| u64::from(date.days_since(BusinessDate::at(at))) < DAYS_BEFORE;
@@ -54,7 +59,7 @@ impl Reconciler {
             (found.currency.code() == currency).then_some(*amount)
         };
         let Some(listed) = listed else { return Ok(None) };
-        let made = self.client.correct_repayment(&self.name, (id, side == Bank::Payers), listed);
+        let made = client.correct_repayment(&self.name, (id, side == Bank::Payers), listed);
         Ok(made.await?.repayment.map(|id| id.to_string()))
     }
 }

@@ -485,3 +485,28 @@ fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
     assert_eq!(cluster.json(&format!("balance {lin}"))["balance"]["amount"], 7_930);
     assert_eq!(cluster.json("audit")["discrepancies"], serde_json::json!([]));
 }
+
+#[test]
+fn reconciling_completes_another_tenants_repayment() {
+    let address = free();
+    let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 20);
+    cluster.introduced();
+    cluster.json("tenants put 7 --label shop");
+    let opened = cluster.json("account open --currency CNY --opening 1000.00 --tenant 7");
+    let lin = opened["account"].as_str().unwrap();
+    let send = format!("repayment send --no-wait {lin} sim/tok_lin 6.00 --currency CNY --tenant 7");
+    let sent = cluster.json(&send);
+    let repayment = sent["repayment"].as_str().unwrap();
+    let give_up = format!("repayment resolve {repayment} --not-paid --tenant 7");
+    until("the cut-off has passed", || (cluster.run(&give_up).0 == 0).then_some(()));
+
+    let now = u64::try_from(Timestamp::now().as_millisecond()).unwrap();
+    let paid = serde_json::json!({ "reference": repayment, "card": "tok_lin", "amount_minor": 600,
+        "currency": "CNY", "is_declined": false, "pays_at_ms": now });
+    std::fs::write(cluster.home.path().join("bank.jsonl"), format!("{paid}\n")).unwrap();
+    let _sim = BankSim::start(&cluster, &address, "");
+    let (today, topology) = (BusinessDate::at(Time(now)), cluster.topology());
+    let found =
+        cluster.json(&format!("repayment reconcile sim {today} --topology {}", topology.display()));
+    assert_eq!(found["differences"][0]["what"], "late", "{found}");
+}
