@@ -90,6 +90,10 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
     let expected = "cash-loan,CNY,2,2,1,1350.00,0.00,2.00,1352.00,600.00,0.00,752.00,0.00,0.00,\
                     152.00,0.00,200.00,600.00,0.00,0.00,2.00,0.00";
     assert_eq!(csv.lines().nth(1), Some(expected), "{csv}");
+
+    scene.json("credit autopay shop full --product cash-loan");
+    scene.write_loans(&format!("{HEADER}\nA-3,shop,1200,12,flat-fee,0%,2026-07-01,6,,\n"));
+    scene.fails("credit import loans.csv --currency CNY", "has autopay");
     scene.json("audit");
 }
 

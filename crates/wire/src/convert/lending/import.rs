@@ -3,7 +3,7 @@
 use ledger::directory::is_name;
 use ledger::{Command, Currency, Directory, Order, OrderId, Rejection, TenantId, Time, codec};
 use products::BusinessDate;
-use products::credit::line::{ImportError, ImportedLoan, Pricing, RunningLoan};
+use products::credit::line::{Autopay, ImportError, ImportedLoan, Pricing, RunningLoan};
 use products::credit::order::{Action, Body, Import, LOAN_ID_BYTES_MAX, Terms};
 use tonic::Status;
 
@@ -138,6 +138,14 @@ impl LoanImport {
             None => self.terms().new_line(directory, now),
         };
         let line = line.map_err(|why| status::rejection(&why, false))?;
+        // Autopay's consent does not cover this debt, and switching it off would make the borrower late.
+        if line.autopay() != Autopay::Off {
+            let why = format!(
+                "the account's {} line has autopay; use another product, or have the borrower switch it off first",
+                self.line.product
+            );
+            return Err(status::refusal(&Refusal::field("product", why)));
+        }
         line.import(&self.import.loan).map(|(_, loan)| loan).map_err(|why| self.explain(why))
     }
 
