@@ -29,6 +29,7 @@ mod lists;
 pub(crate) mod offers;
 mod onboarding;
 mod owners;
+mod partners;
 pub(crate) mod passwords;
 pub(crate) mod payments;
 pub(crate) mod payroll;

@@ -7,6 +7,7 @@ use wire::proto::v1::charges_server::Charges;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
+use crate::priority;
 use crate::reads::ReadOptions;
 use crate::write::Caller;
 
@@ -82,7 +83,12 @@ impl Charges for Api {
         &self,
         call: Request<v1::ShareChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let (grant, caller) = self.authorize_write(&call)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        self.router.take_turn(grant.tenant, priority::of(&intent.request.command)).await?;
+        self.check_partners(&grant, &call.get_ref().shares, &intent.request, caller.deadline)
+            .await?;
+        Ok(Response::new(self.writer.write(Ok(intent), caller).await?))
     }
 
     async fn return_share(

@@ -171,6 +171,18 @@ impl Directory {
         self.isolates_tenants
     }
 
+    /// The tenants with which this one has an allowed pair.
+    pub fn paired_with(&self, tenant: TenantId) -> impl Iterator<Item = TenantId> {
+        let [first, last] = [0, u32::MAX].map(|it| Name::TenantPair(TenantId(it), TenantId(it)));
+        self.records.range(first..=last).filter_map(move |(name, (_, record))| {
+            match (name, record) {
+                (Name::TenantPair(one, other), Record::Allowed) if *one == tenant => Some(*other),
+                (Name::TenantPair(one, other), Record::Allowed) if *other == tenant => Some(*one),
+                _ => None,
+            }
+        })
+    }
+
     /// The version of a record's last change; 0 if it was never written.
     #[must_use]
     pub fn version_of(&self, name: &Name) -> u64 {
