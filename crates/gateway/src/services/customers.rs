@@ -238,9 +238,11 @@ impl Customers for Api {
                 );
                 return Err(refused(Refusal::field("birth_date", why)));
             }
-            self.link_named_owners(&grant, [&asked.account], caller.deadline).await?;
         }
         let mut intent = grant.read(asked).map_err(refused)?;
+        if asked.owner.is_empty() || !asked.birth_date.is_empty() {
+            self.link_named_owners(&grant, [&asked.account], caller.deadline).await?;
+        }
         if !asked.owner.is_empty() {
             let owner = convert::derived_owner(grant.tenant, &asked.owner);
             self.key_owner(&mut intent, owner.0, caller.deadline).await?;
