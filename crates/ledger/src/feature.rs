@@ -332,6 +332,8 @@ features! {
     LEVEL_6 {
         /// A tenant keeps its stored settings for consent, credit safeguards and closed wallets, and one from before the caps may lend without one.
         UniformRules,
+        /// Two simultaneous changes of a table can both pass a gateway's check, so that one resets the other's values.
+        CheckedTables,
         /// A wallet's owner is stored as a hash without a key, which can confirm a guess after an erasure.
         KeyedOwners,
         /// A gateway without a password secret indexes a wallet's metadata by a hash that can confirm a guess.

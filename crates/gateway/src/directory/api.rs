@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use access::ApiKey;
 use access::keyring::Scope;
-use ledger::TenantId;
 use ledger::directory::{Name, Record};
+use ledger::{Command, Feature, TenantId, Time};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -21,7 +21,7 @@ use super::tables::Versions;
 use crate::api::Api;
 use crate::auth::Grant;
 use crate::deadline;
-use crate::write::Caller;
+use crate::write::{Caller, WriteError};
 
 /// The polling interval while a call waits for the shards to apply a change: about one round trip
 /// to them.
@@ -146,23 +146,34 @@ impl DirectoryApi {
         Ok(())
     }
 
-    /// Checks a table's new content, or its withdrawal, against its other versions. An invalid time is reported later, with the other fields.
-    async fn check_versions(
+    /// Publishes or withdraws a version of a table, after a check against its other versions.
+    async fn change_table<T: ToIntent + Sync>(
         &self,
-        name: &str,
-        effective: Option<ledger::Time>,
-        deadline: runtime::Instant,
-        content: Option<&str>,
-    ) -> Result<(), Status> {
-        let Some(effective) = effective.filter(|_| products::tables::is_built_in(name)) else {
-            return Ok(());
-        };
-        self.api.follower.look(deadline).await?;
-        let now = self.api.now(deadline).await?;
-        let (directory, tariff) = (&*self.api.follower.known(), self.api.tariff);
-        let versions = Versions { directory, tariff, now, name, effective };
-        let publish = |content| versions.check_publication(content);
-        content.map_or_else(|| versions.check_withdrawal(), publish).map_err(refused)
+        grant: &Grant,
+        call: &Request<T>,
+        check: impl Fn(&Versions<'_>) -> Result<(), WriteError> + Send,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (api, deadline) = (&self.api, deadline::of_call(call.metadata()));
+        let mut intent = grant.read(call.get_ref()).map_err(refused)?;
+        api.follower.look(deadline).await?;
+        let (now, directory) = (api.now(deadline).await?, api.follower.known());
+        let mut initial = None;
+        if let Command::Direct { name: record @ Name::Table(name, effective), .. } =
+            intent.request.command.bare()
+        {
+            let (tariff, effective) = (api.tariff, *effective);
+            check(&Versions { directory: &directory, tariff, now, name, effective })?;
+            initial = (effective == Time(0)).then(|| record.clone());
+        }
+        if directory.has(Feature::CheckedTables) {
+            intent.request.attach(|it| it.checked_version = Some(directory.version()));
+        }
+        let posted = api.change_directory(Ok(intent), caller(grant, call)).await?;
+        // An initial table is in force at once, so every shard must have it before the call returns.
+        if let Some(name) = initial {
+            api.await_shards(&name, deadline).await?;
+        }
+        Ok(Response::new(posted))
     }
 
     /// Submits a change, and refreshes this gateway's copy before it returns.
@@ -171,10 +182,8 @@ impl DirectoryApi {
         grant: &Grant,
         call: &Request<T>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let deadline = deadline::of_call(call.metadata());
-        let operator = grant.operator_write(std::any::type_name::<T>());
-        let caller = Caller { operator, ..Caller::from(deadline) };
-        self.api.change_directory(grant.read(call.get_ref()), caller).await.map(Response::new)
+        let intent = grant.read(call.get_ref());
+        self.api.change_directory(intent, caller(grant, call)).await.map(Response::new)
     }
 
     /// Changes a record, and waits within the call's deadline until every shard has applied it.
@@ -347,34 +356,23 @@ impl Directory for DirectoryApi {
         call: Request<v1::PublishTableRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let grant = self.operator(&call)?;
-        let v1::Table { name, effective_time, content, .. } =
-            call.get_ref().table.clone().unwrap_or_default();
-        if let Err(why) = serde_json::from_str::<serde::de::IgnoredAny>(&content) {
+        let v1::PublishTableRequest { table, previous_version, .. } = call.get_ref();
+        let content = table.as_ref().map_or("", |table| &table.content);
+        if let Err(why) = serde_json::from_str::<serde::de::IgnoredAny>(content) {
             return Err(refused(Refusal::field(
                 "table.content",
                 format!("is not a JSON document: {why}"),
             )));
         }
-        let effective = effective_time.as_ref().and_then(wire::convert::read_time);
-        let deadline = deadline::of_call(call.metadata());
-        self.check_versions(&name, effective, deadline, Some(&content)).await?;
-        // An initial table is in force at once, so every shard must have it before the call
-        // returns.
-        if effective == Some(ledger::Time(0)) {
-            return self.change_on_shards(&call, &Name::Table(name, ledger::Time(0))).await;
-        }
-        self.change(&grant, &call).await
+        self.change_table(&grant, &call, |it| it.check_publication(content, *previous_version))
+            .await
     }
 
     async fn withdraw_table(
         &self,
         call: Request<v1::WithdrawTableRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, asked) = (self.operator(&call)?, call.get_ref());
-        let effective = asked.effective_time.as_ref().and_then(wire::convert::read_time);
-        let deadline = deadline::of_call(call.metadata());
-        self.check_versions(&asked.name, effective, deadline, None).await?;
-        self.change(&grant, &call).await
+        self.change_table(&self.operator(&call)?, &call, |it| Ok(it.check_withdrawal()?)).await
     }
 
     async fn get_table(
@@ -410,6 +408,11 @@ impl Directory for DirectoryApi {
         }
         Ok(posted)
     }
+}
+
+fn caller<T>(grant: &Grant, call: &Request<T>) -> Caller {
+    let operator = grant.operator_write(std::any::type_name::<T>());
+    Caller { operator, ..Caller::from(deadline::of_call(call.metadata())) }
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]

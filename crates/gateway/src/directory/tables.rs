@@ -2,12 +2,15 @@
 //!
 //! Each version of a table is whole. So a value is lost if a new version leaves it out, or if a version that is already scheduled
 //! does not have it. Both are refused. Only the tables that paycore reads are checked: it does not know the format of others.
+//! The ledger rejects a change if the table has changed since it was checked.
 
 use ledger::directory::{Name, Record};
-use ledger::{Directory, Time};
+use ledger::{Directory, Rejection, Time};
 use products::tables::{self, Change};
 use serde_json::Value;
 use wire::convert::{ChargeTariff, Refusal, timestamp};
+
+use crate::write::WriteError;
 
 /// The versions of one table, around the one that is published or withdrawn.
 pub(super) struct Versions<'a> {
@@ -19,11 +22,25 @@ pub(super) struct Versions<'a> {
 }
 
 impl Versions<'_> {
-    pub(super) fn check_publication(&self, content: &str) -> Result<(), Refusal> {
+    pub(super) fn check_publication(
+        &self,
+        content: &str,
+        previous_version: Option<u64>,
+    ) -> Result<(), WriteError> {
         // The ledger answers a retry, and rejects any other content for the same time.
         if self.published().is_some() {
             return Ok(());
         }
+        let previous = self.directory.table_at(self.name, self.effective);
+        let previous = previous.filter(|(.., content)| tables::check(self.name, content).is_ok());
+        let version = previous.map_or(0, |(_, version, _)| version);
+        if previous_version.is_some_and(|sent| sent != version) {
+            return Err(Rejection::TableChanged.into());
+        }
+        Ok(self.check_values(content)?)
+    }
+
+    fn check_values(&self, content: &str) -> Result<(), Refusal> {
         let Some((before, after)) = self.around(content) else { return Ok(()) };
         let written: Value = serde_json::from_str(content).unwrap_or_default();
         let describe = |Change { path, from, to }| format!("`{path}` from {from} to {to}");
@@ -66,7 +83,7 @@ impl Versions<'_> {
     fn around(&self, content: &str) -> Option<(Value, Value)> {
         let Self { directory, name, now, effective, .. } = *self;
         let is_initial = effective == Time(0) && directory.table_at(name, now).is_none();
-        if effective <= now && !is_initial {
+        if !tables::is_built_in(name) || effective <= now && !is_initial {
             return None;
         }
         // A new credit product's first version is compared with the defaults.

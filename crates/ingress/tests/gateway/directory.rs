@@ -136,7 +136,7 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     assert_eq!(refused(directory.create_api_key(with_key(&shop, key)).await), denied);
     let revoke = v1::RevokeApiKeyRequest { idempotency_key: "r".into(), name: "clerk".into() };
     assert_eq!(refused(directory.revoke_api_key(with_key(&shop, revoke)).await), denied);
-    let table = v1::PublishTableRequest { idempotency_key: "p".into(), table: None };
+    let table = v1::PublishTableRequest { idempotency_key: "p".into(), ..Default::default() };
     assert_eq!(refused(directory.publish_table(with_key(&shop, table)).await), denied);
     let table = v1::WithdrawTableRequest { idempotency_key: "w".into(), ..Default::default() };
     assert_eq!(refused(directory.withdraw_table(with_key(&shop, table)).await), denied);
@@ -220,6 +220,7 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     let publish = |key: &str, table| v1::PublishTableRequest {
         idempotency_key: key.to_owned(),
         table: Some(table),
+        previous_version: None,
     };
     directory.publish_table(publish("p1", table(1, "{\"rate\": 1}"))).await.unwrap();
     directory.publish_table(publish("p2", table(3, "{\"rate\": 2}"))).await.unwrap();
@@ -229,6 +230,10 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     assert_eq!(refused(other), "NAME_TAKEN", "a published table is immutable");
     let no_json = directory.publish_table(publish("p5", table(5, "rate = 1"))).await;
     assert_eq!(refused(no_json), "INVALID_FIELD");
+
+    let outdated =
+        v1::PublishTableRequest { previous_version: Some(0), ..publish("p6", table(5, "{}")) };
+    assert_eq!(refused(directory.publish_table(outdated).await), "TABLE_CHANGED");
 
     let get = |at_time| v1::GetTableRequest { name: "fees".into(), at_time };
     assert_eq!(refused(directory.get_table(get(None)).await), "TABLE_NOT_FOUND");

@@ -116,7 +116,7 @@ impl Ledger {
             Command::Cut { cut, .. } => self.cut(position, request, *cut, Extent::Sums)?,
             Command::WholeCut { cut, .. } => self.cut(position, request, *cut, Extent::Whole)?,
             Command::StateCut { cut, .. } => self.cut(position, request, *cut, Extent::State)?,
-            Command::Direct { name, record, .. } => self.direct(*tenant, name, record, fetched)?,
+            Command::Direct { name, record, .. } => self.direct(request, name, record, fetched)?,
             Command::Make { order, currency, terms, seed } => {
                 let order = NewOrder { id: *order, currency: *currency, terms, seed };
                 return self.make_order(position, request, order, fetched);

@@ -8,7 +8,7 @@
 //! | Record | Stores the outcome | |
 //!
 //! A rejection is stored under the key like a success. It changes nothing else, except counters of failed attempts such as wrong
-//! passwords. Only [`Rejection::MethodNotEnabled`] is not stored, so that the call can be sent again once the owner has enabled it.
+//! passwords. Only [`Rejection::MethodNotEnabled`] and [`Rejection::TableChanged`] are not stored, so that the call can be sent again.
 
 use crate::accounts::plain_transfer::Progress;
 use crate::cross_shard::dispatch::Dispatch;
@@ -229,8 +229,10 @@ impl Ledger {
     ) -> Outcome {
         let outcome =
             result.map(|()| Posted { transfer: self.transfer_at(attempt.position), at: self.now });
-        let is_forgotten =
-            |why| matches!(why, Rejection::MethodNotEnabled) || Plant::ForgetRejections.is_on();
+        let is_forgotten = |why| {
+            matches!(why, Rejection::MethodNotEnabled | Rejection::TableChanged)
+                || Plant::ForgetRejections.is_on()
+        };
         if !result.is_err_and(is_forgotten) {
             self.keep_outcome(attempt.key, attempt.fingerprint, outcome);
         }

@@ -10,6 +10,7 @@ use crate::feature::{self, Feature};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time};
+use crate::protocol::batch::Request;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::message::Message;
 use crate::protocol::outcome::{Answer, Posted};
@@ -39,11 +40,12 @@ impl Ledger {
     /// may write any.
     pub(crate) fn direct(
         &mut self,
-        tenant: TenantId,
+        request: &Request,
         name: &Name,
         record: &Record,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
+        let tenant = request.tenant;
         let is_too_new = name.is_treasury() && !self.has(Feature::Overdrafts);
         if !self.is_meta() || !name.takes(record) || is_too_new {
             return Err(Rejection::InvalidCommand);
@@ -63,6 +65,7 @@ impl Ledger {
             return Err(Rejection::RecordNotFound);
         }
         self.check_record(name, record, fetched)?;
+        self.check_table_unchanged(request, name)?;
         if !self.directory.has_room(name) {
             return Err(Rejection::DirectoryFull);
         }
@@ -74,6 +77,17 @@ impl Ledger {
             self.share_new_cap(LoanBook { tenant, currency });
         }
         Ok(())
+    }
+
+    /// The gateway compares a table's versions, because the ledger cannot read them. That holds only if none has changed since.
+    fn check_table_unchanged(&self, request: &Request, name: &Name) -> Result<(), Rejection> {
+        let checked = request.command.attachments().and_then(|it| it.checked_version);
+        let checked = checked.filter(|_| self.has(Feature::CheckedTables));
+        let (Name::Table(table, _), Some(checked)) = (name, checked) else { return Ok(()) };
+        let names = self.directory.names_from(Name::Table(table.clone(), Time(0)));
+        let mut versions = names.take_while(|it| matches!(it, Name::Table(it, _) if it == table));
+        let has_changed = versions.any(|it| self.directory.version_of(it) > checked);
+        if has_changed { Err(Rejection::TableChanged) } else { Ok(()) }
     }
 
     /// The checks that are specific to each kind of name. The record differs from the current one.

@@ -1084,6 +1084,10 @@ generate::rejections! {
         #[error("account: it has cards whose holder is not verified, and the protected wallet could debit them")]
         #[action("Verify or unbind them (`paycore card verify`). If you have verified the holder yourself, set `keep_unverified_cards`. The idempotency key stays free.")]
         UnverifiedCards,
+        #[code("TABLE_CHANGED", 760, PRECONDITION)]
+        #[error("another version of the table was published or withdrawn at the same time")]
+        #[action("Read the table again, and send a request that is based on it. The idempotency key stays free.")]
+        TableChanged,
     }
 }
 

@@ -14,7 +14,7 @@ use ledger::directory::{
     LEVEL_FIRST, Name, NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX,
     TABLE_NOTICE_MS, TenantRecord,
 };
-use ledger::feature::LEVEL_4;
+use ledger::feature::{LEVEL_4, LEVEL_5};
 use ledger::privacy::{PrivacyMessage, Secret};
 use ledger::{
     AccountId, AccountKind, Answer, AuditEntry, Batch, Books, Command, Currency, Key, LEVEL_MAX,
@@ -210,6 +210,26 @@ fn a_table_is_published_an_hour_before_and_never_changes() {
         assert_eq!((at(soon), at(late)), (Some("{}"), Some("[2]")), "group {group}");
         assert_eq!(at(Time(u64::MAX)), Some("[2]"), "group {group}");
         assert_eq!(directory.table_at("none", late), None);
+    }
+}
+
+#[test]
+fn of_two_changes_that_were_checked_against_the_same_tables_only_one_applies() {
+    for (level, second) in [(LEVEL_5, Ok(())), (LEVEL_MAX, Err(Rejection::TableChanged))] {
+        let mut cluster = Cluster::created_at(level);
+        let checked = cluster.meta().ledger.directory().version();
+        let mut publish = |key, name, hours: u64, version| {
+            let name = table(name, START.plus_ms(hours * TABLE_NOTICE_MS));
+            let command = direct(name, content("{}"));
+            let mut request = Request { key: Key::from_u128(key), tenant: OPERATOR, command };
+            request.attach(|it| it.checked_version = Some(version));
+            cluster.meta().apply(vec![request])[0].outcome.map(|_| ())
+        };
+        assert_eq!(publish(101, "fees", 2, checked), Ok(()));
+        assert_eq!(publish(102, "other", 2, checked), Ok(()));
+        assert_eq!(publish(103, "fees", 3, checked), second);
+        assert_eq!(publish(101, "fees", 2, checked), Ok(()), "a retry replays");
+        assert_eq!(publish(103, "fees", 3, checked + 1), Ok(()), "the key is free");
     }
 }
 

@@ -18,7 +18,8 @@ pub(super) async fn publish(gateway: &str) -> Result<(), Failure> {
         ..Table::default()
     };
     let idempotency_key = "paycore demo: tariff".to_owned();
-    let request = PublishTableRequest { idempotency_key, table: Some(table) };
+    let request =
+        PublishTableRequest { idempotency_key, table: Some(table), previous_version: None };
     let published = Client::connect_lazy(format!("http://{gateway}"))?.publish_table(request).await;
     let Err(error) = published else { return Ok(()) };
     match error.rejection() {

@@ -53,7 +53,7 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
     let from_file = args.file.as_deref().map(read).transpose()?;
     let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
     let client = context.connect().await.map_err(|failure| failure.with_key(&key))?;
-    let before = args.applied_before(&client).await?;
+    let (before, version) = args.applied_before(&client).await?;
     let (mut content, mut written) = match from_file {
         Some(file) => file,
         None => args.edited(before.clone(), &args.set)?,
@@ -74,9 +74,9 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
     if !args.dry_run {
         let (name, effective_time) = (args.name.clone(), Some(args.time()));
         let table = Some(v1::Table { name, effective_time, content, ..v1::Table::default() });
-        let posted = client
-            .publish_table(v1::PublishTableRequest { idempotency_key: key.clone(), table })
-            .await;
+        let (idempotency_key, previous_version) = (key.clone(), Some(version));
+        let request = v1::PublishTableRequest { idempotency_key, table, previous_version };
+        let posted = client.publish_table(request).await;
         let posted = posted.map_err(|why| Failure::from(why).with_key(&key))?;
         asked = Some(Asked {
             transfer: posted.transfer.to_string(),
@@ -105,8 +105,8 @@ impl Args {
         app::system_time(self.effective).into()
     }
 
-    /// The values that would apply at the effective time without this table. Null for a new table.
-    async fn applied_before(&self, client: &Client) -> Result<Value, Failure> {
+    /// The values that would apply at the effective time without this table, and their version. Null for a new table.
+    async fn applied_before(&self, client: &Client) -> Result<(Value, u64), Failure> {
         let name = &self.name;
         let found = client
             .table(v1::GetTableRequest { name: name.clone(), at_time: Some(self.time()) })
@@ -118,7 +118,9 @@ impl Args {
                 } else {
                     table.applied_content
                 };
-                Ok(serde_json::from_str(&text).map_err(|_| client::Error::Unreadable("table"))?)
+                let values =
+                    serde_json::from_str(&text).map_err(|_| client::Error::Unreadable("table"))?;
+                Ok((values, table.version))
             }
             (Err(why), Some(near))
                 if matches!(why.code(), Some("TABLE_NOT_FOUND" | "INVALID_FIELD"))
@@ -129,7 +131,7 @@ impl Args {
                 ))
                 .with_hint("correct the name, or add --custom to publish a table of your own"))
             }
-            (Err(why), _) if why.code() == Some("TABLE_NOT_FOUND") => Ok(Value::Null),
+            (Err(why), _) if why.code() == Some("TABLE_NOT_FOUND") => Ok((Value::Null, 0)),
             (Err(why), _) => {
                 let failure = Failure::from(why);
                 let message = failure.message().replace("at_time", "--effective");

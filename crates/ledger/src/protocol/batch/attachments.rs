@@ -69,9 +69,11 @@ pub struct Attachments {
     pub pair_tags: Option<Vec<PairTag>>,
     /// What the gateway has found of the call's device signature. From feature level 5 on.
     pub signature: Option<Signature>,
+    /// The directory's version against which the gateway has checked a change of a table. From feature level 6 on.
+    pub checked_version: Option<u64>,
 }
 
-extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
+extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature + checked_version]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
 
 impl Attachments {
     fn of_denial(&self) -> Self {
@@ -85,6 +87,9 @@ impl Attachments {
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
     /// a credential only at level 4, and a renumbering or tags only at level 5, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
+        if self.checked_version.is_some() {
+            return Feature::CheckedTables.level();
+        }
         if self.signature.is_some() {
             return Feature::DeviceKeys.level();
         }

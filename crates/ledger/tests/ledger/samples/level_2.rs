@@ -104,6 +104,7 @@ fn attached(command: Command) -> Command {
             renumbered_from: None,
             pair_tags: None,
             signature: None,
+            checked_version: None,
         };
     });
     request.command

@@ -29,7 +29,9 @@ pub(super) async fn waive_verification(client: &Client) -> anyhow::Result<()> {
         ..v1::Table::default()
     };
     let idempotency_key = "bench-score-table".to_owned();
-    client.publish_table(v1::PublishTableRequest { idempotency_key, table: Some(table) }).await?;
+    let request =
+        v1::PublishTableRequest { idempotency_key, table: Some(table), previous_version: None };
+    client.publish_table(request).await?;
     // Advancing the clock waits until every shard has received the meta group's messages.
     client.advance_clock_to(client.clock().await?.time).await?;
     Ok(())
