@@ -334,6 +334,8 @@ features! {
         UniformRules,
         /// Two simultaneous changes of a table can both pass a gateway's check, so that one resets the other's values.
         CheckedTables,
+        /// The revocation of an API key cannot end sessions and merchant keys.
+        LeakedKeys,
         /// A wallet's owner is stored as a hash without a key, which can confirm a guess after an erasure.
         KeyedOwners,
         /// A gateway without a password secret indexes a wallet's metadata by a hash that can confirm a guess.

@@ -41,11 +41,15 @@ enum Command {
     ///
     /// Gateways reject the key within 2 seconds, or within a minute if they are cut off. To revoke a key in a key file, delete
     /// its entry.
-    #[command(after_help = "Example:\n  paycore keys revoke shop")]
+    #[command(after_help = "Example:\n  paycore keys revoke shop --credentials keep")]
     Revoke {
         /// Name of the key
         #[arg(value_name = "NAME")]
         name: String,
+        /// Keep sessions and merchant keys, for a rotation. Or end all of the key's tenant, because the key has leaked; for an
+        /// admin key, those of every tenant. Required if the key could create some
+        #[arg(long, value_name = "ACTION", value_parser = ["keep", "end"])]
+        credentials: Option<String>,
         #[command(flatten)]
         key: KeyArg,
     },
@@ -78,10 +82,17 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::New(args) => new(args, invocation),
         Command::List(args) => list::run(args, invocation),
-        Command::Revoke { name, key, .. } => {
-            let name = name.clone();
+        Command::Revoke { name, credentials, key } => {
+            let credentials = match credentials.as_deref() {
+                Some("keep") => v1::CredentialAction::Keep,
+                Some(_) => v1::CredentialAction::End,
+                None => v1::CredentialAction::Unspecified,
+            };
+            let (name, credentials) = (name.clone(), credentials.into());
             let ask = |client: Client, idempotency_key| async move {
-                client.revoke_api_key(v1::RevokeApiKeyRequest { idempotency_key, name }).await
+                client
+                    .revoke_api_key(v1::RevokeApiKeyRequest { idempotency_key, name, credentials })
+                    .await
             };
             CliContext::new(invocation)?.change(key, ask)
         }

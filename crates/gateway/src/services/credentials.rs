@@ -137,7 +137,8 @@ impl Credentials for Api {
         let record = self.customer_record(grant.tenant, account, deadline).await?;
         let now = self.now(deadline).await?;
         let valid = record.iter().flat_map(|record| record.credentials(now));
-        let shown = valid.filter(|one| may_manage(&grant, one.id.kind()));
+        let cut_off = self.follower.known().credential_cut_off(grant.tenant);
+        let shown = valid.filter(|one| one.created >= cut_off && may_manage(&grant, one.id.kind()));
         let credentials = shown.map(|one| credential(account, one)).collect();
         Ok(Response::new(v1::ListCredentialsResponse { credentials }))
     }

@@ -103,7 +103,11 @@ async fn a_key_opens_apis_from_when_it_is_made_until_it_is_revoked() {
     let taken = guarded.directory().create_api_key(guarded.asked(again)).await;
     assert_eq!(refused(taken), "NAME_TAKEN");
 
-    let revoke = v1::RevokeApiKeyRequest { idempotency_key: "r1".into(), name: "shop".into() };
+    let revoke = v1::RevokeApiKeyRequest {
+        idempotency_key: "r1".into(),
+        name: "shop".into(),
+        credentials: v1::CredentialAction::Keep.into(),
+    };
     let revoked = guarded.directory().revoke_api_key(guarded.asked(revoke.clone())).await.unwrap();
     assert!(!revoked.into_inner().replayed);
     let again = guarded.directory().revoke_api_key(guarded.asked(revoke)).await.unwrap();
@@ -134,7 +138,11 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     assert_eq!(refused(directory.put_tenant(with_key(&shop, put)).await), denied);
     let key = v1::CreateApiKeyRequest::default();
     assert_eq!(refused(directory.create_api_key(with_key(&shop, key)).await), denied);
-    let revoke = v1::RevokeApiKeyRequest { idempotency_key: "r".into(), name: "clerk".into() };
+    let revoke = v1::RevokeApiKeyRequest {
+        idempotency_key: "r".into(),
+        name: "clerk".into(),
+        ..Default::default()
+    };
     assert_eq!(refused(directory.revoke_api_key(with_key(&shop, revoke)).await), denied);
     let table = v1::PublishTableRequest { idempotency_key: "p".into(), ..Default::default() };
     assert_eq!(refused(directory.publish_table(with_key(&shop, table)).await), denied);

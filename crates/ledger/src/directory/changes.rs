@@ -57,6 +57,9 @@ impl Ledger {
         if matches!(name, Name::AllTenants | Name::TenantPair(..)) {
             return self.set_permission(name, *record == Record::Allowed);
         }
+        if *record == Record::Leaked {
+            return self.revoke_leaked(name);
+        }
         let is_known = self.directory.get(name);
         if is_known == Some(record) {
             return Ok(());
@@ -106,6 +109,7 @@ impl Ledger {
             | Name::LendingUsed(..)
             | Name::EarlierTenant(_)
             | Name::ErasedAliases(_)
+            | Name::CredentialCutOff(_)
             | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),

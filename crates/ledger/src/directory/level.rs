@@ -164,6 +164,8 @@ impl Command {
             | Self::Direct { record: Record::DeletedAlias(_), .. } => Feature::Erasure.level(),
             Self::Direct { name: Name::Biller(..), .. } => Feature::HouseholdBills.level(),
             Self::Direct { name: Name::KeptMethods(_), .. } => Feature::EnabledMethods.level(),
+            Self::Direct { name: Name::CredentialCutOff(_), .. }
+            | Self::Direct { record: Record::Leaked, .. } => Feature::LeakedKeys.level(),
             Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
             Self::Direct { name: Name::LendingCap(..), .. }
             | Self::Direct { name: Name::LendingUsed(..), .. } => Feature::LendingCaps.level(),

@@ -26,6 +26,7 @@ mod billers;
 mod changes;
 mod envelope_move;
 mod initial_tables;
+mod leaked_keys;
 mod level;
 mod restore;
 mod settings;
@@ -38,6 +39,7 @@ pub use crate::protocol::directory::{
     ADDRESS_BYTES_MAX, ApiKeyRecord, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord, Placement,
     Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
+pub use leaked_keys::CUT_OFF_DELAY_MS;
 pub use level::LevelUnknown;
 pub use state::{
     ALIASES_MAX, ALIASES_OF_TENANT_MAX, Directory, HEARTBEAT_EVERY_MS, Heard, RECORDS_MAX,

@@ -72,6 +72,9 @@ pub enum Name {
     Biller(TenantId, AccountId),
     /// The operator's decision that a tenant's earlier wallets keep the verification methods that they never had to enable.
     KeptMethods(TenantId),
+    /// The log time, in milliseconds, before which a tenant's sessions and merchant keys have ended. `None` stands for every tenant.
+    /// No command writes it.
+    CredentialCutOff(Option<TenantId>),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -98,6 +101,8 @@ pub enum Record {
     Date(ValueDate),
     /// The tombstone of an alias, with the account whose erasure removes it. No command carries it.
     DeletedAlias(AccountId),
+    /// Revokes an API key, and ends the credentials that it may have created. It is stored as [`Self::Gone`].
+    Leaked,
 }
 
 /// A node, as it reports itself.
@@ -141,6 +146,11 @@ pub struct ApiKeyRecord {
     pub expires: Option<Time>,
 }
 
+impl ApiKeyRecord {
+    /// The scope with which a key acts for any tenant.
+    pub const ADMIN: u8 = 4;
+}
+
 impl Name {
     /// The name of the permission for two tenants, given in either order.
     #[must_use]
@@ -157,7 +167,7 @@ impl Name {
                     Self::Tenant(_) | Self::ApiKey(_) | Self::Alias(..) | Self::Table(..),
                     Record::Gone,
                 )
-                | (Self::ApiKey(_), Record::ApiKey(_))
+                | (Self::ApiKey(_), Record::ApiKey(_) | Record::Leaked)
                 | (Self::Alias(..), Record::Alias(_))
                 | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
                 | (Self::ProtectedByDefault(_) | Self::Setting(..), Record::Switch(_))
@@ -203,6 +213,7 @@ impl Name {
             | Self::MerchantFee(..)
             | Self::Biller(..)
             | Self::KeptMethods(_)
+            | Self::CredentialCutOff(_)
             | Self::ClosedThrough(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
@@ -240,6 +251,7 @@ impl Name {
             | Self::MerchantFee(..)
             | Self::Biller(..)
             | Self::KeptMethods(_)
+            | Self::CredentialCutOff(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
             | Self::LendingCap(..)

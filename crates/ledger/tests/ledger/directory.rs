@@ -304,6 +304,24 @@ fn a_name_belongs_to_its_first_owner() {
 }
 
 #[test]
+fn a_leaked_key_cuts_off_the_credentials_of_all_that_it_could_act_for() {
+    let named = || Name::ApiKey("till".to_owned());
+    let leak = |level, tenant, scopes| {
+        let mut cluster = Cluster::created_at(level);
+        let key = ApiKeyRecord { tenant: TenantId(tenant), scopes, mac: [1; 32], expires: None };
+        cluster.direct(named(), Record::ApiKey(key)).unwrap();
+        cluster.direct(named(), Record::Leaked)?;
+        assert_eq!(cluster.direct(named(), Record::Leaked), Err(Rejection::RecordNotFound));
+        cluster.settle();
+        let directory = cluster.groups[0].ledger.directory();
+        Ok([7, 8].map(|tenant| directory.credential_cut_off(TenantId(tenant)) > START))
+    };
+    assert_eq!(leak(LEVEL_MAX, 7, 2), Ok([true, false]));
+    assert_eq!(leak(LEVEL_MAX, 0, ApiKeyRecord::ADMIN), Ok([true, true]));
+    assert_eq!(leak(LEVEL_5, 7, 2), Err(Rejection::InvalidCommand));
+}
+
+#[test]
 fn an_erasure_removes_aliases_and_their_tombstones() {
     let mut cluster = Cluster::created_at(LEVEL_4);
     let [books, lin, wang] = [0, 1, 2].map(AccountId::from_u128);

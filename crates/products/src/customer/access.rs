@@ -4,7 +4,8 @@
 //! credential is still valid. No secret is stored.
 //!
 //! Invariant: a step that removes a credential before it expires has [`Effect::Revoked`], since
-//! gateways cache credentials until they hear of that.
+//! gateways cache credentials until they hear of that. One from before its tenant's
+//! [cut-off](ledger::Directory::credential_cut_off) has ended already.
 
 use std::fmt;
 use std::str::FromStr;
@@ -147,6 +148,8 @@ impl AccessAction {
         let is_retired = body.is_retired(record, present);
         let access = &mut body.access;
         access.drop_expired(now);
+        let cut_off = present.directory.credential_cut_off(record.tenant);
+        access.credentials.retain(|one| one.created >= cut_off);
         match self {
             Self::Issue { id, label, ttl_ms } => {
                 check_length(&label, NAME_BYTES_MAX)?;

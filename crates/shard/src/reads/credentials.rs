@@ -19,13 +19,24 @@ pub(super) async fn answer(
 ) -> Result<Answer, Failure> {
     let account = AccountId::from_u128(read_u128(&question.account)?);
     // Before the record, so that any revocation which the record does not show has a later number.
-    let lease = Some(lease(replica, question.after));
-    let record = replica.order(customer_of(TenantId(question.tenant), account));
-    let body = record.await.map_err(failure)?.as_ref().map(Body::of);
-    let credentials = body.iter().flat_map(|body| body.credentials(Time(0))).map(|it| {
-        LiveCredential { id: it.id.0, expires_ms: it.expires.map_or(u64::MAX, |time| time.0) }
+    let (tenant, mut lease) = (TenantId(question.tenant), lease(replica, question.after));
+    let cut_off = replica.with_ledger(|ledger| {
+        let directory = ledger.directory();
+        // A cut-off names no accounts. A list of another name makes gateways drop all that they have cached.
+        lease.list ^= directory.newest_cut_off().map_or(0, |it| directory.version_of(it));
+        directory.credential_cut_off(tenant)
     });
-    Ok(Answer::Credentials(CredentialsAnswer { credentials: credentials.collect(), lease }))
+    let record = replica.order(customer_of(tenant, account));
+    let body = record.await.map_err(failure)?.as_ref().map(Body::of);
+    let stored = body.iter().flat_map(|body| body.credentials(Time(0)));
+    let credentials = stored.filter(|it| it.created >= cut_off).map(|it| LiveCredential {
+        id: it.id.0,
+        expires_ms: it.expires.map_or(u64::MAX, |time| time.0),
+    });
+    Ok(Answer::Credentials(CredentialsAnswer {
+        credentials: credentials.collect(),
+        lease: Some(lease),
+    }))
 }
 
 fn lease(replica: &Replica, after: u64) -> CredentialLease {

@@ -81,7 +81,9 @@ impl ToIntent for v1::RevokeApiKeyRequest {
         let key = key(&self.idempotency_key)?;
         let mut fields = Fields::of(context);
         let name = named(&mut fields, "name", &self.name);
-        Ok(direct(key, OPERATOR, Name::ApiKey(fields.done(name)?), Record::Gone))
+        let is_leaked = self.credentials() == v1::CredentialAction::End;
+        let record = if is_leaked { Record::Leaked } else { Record::Gone };
+        Ok(direct(key, OPERATOR, Name::ApiKey(fields.done(name)?), record))
     }
 }
 
@@ -190,7 +192,7 @@ pub fn api_key_intent(
 /// The bits of an API key's scopes, as the directory stores them.
 const READ: u8 = 1;
 const TENANT: u8 = 2;
-const ADMIN: u8 = 4;
+const ADMIN: u8 = ApiKeyRecord::ADMIN;
 const LENDER: u8 = 8;
 
 /// The widest scope among those of a key.

@@ -107,6 +107,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::OverdraftUsed(..)
         | Name::LendingUsed(..)
         | Name::ErasedAliases(_)
+        | Name::CredentialCutOff(_)
         | Name::EnvelopesMoved
         | Name::EarlierTenant(_) => return None,
         Name::ApiKey(name) => {
@@ -177,6 +178,9 @@ fn fee_rate(record: &Record) -> String {
 }
 
 fn api_key(record: &Record) -> (TenantId, String) {
+    if *record == Record::Leaked {
+        return (CLUSTER, "revoked, and ended sessions and merchant keys".to_owned());
+    }
     let Record::ApiKey(key) = record else { return (CLUSTER, "revoked".to_owned()) };
     // One bit for each scope; the widest has the highest.
     let scope = match key.scopes {

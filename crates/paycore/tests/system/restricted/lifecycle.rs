@@ -40,6 +40,7 @@ fn credentials_keep_their_promises() {
     a_revocation_holds_on_another_gateway(fresh(), &second);
     a_wallet_has_one_budget_of_lookups(fresh(), &second);
     only_allowed_origins_may_call(&site.cluster, &second);
+    a_revoked_api_key_keeps_or_ends_credentials_as_told(&site, fresh());
     for log in [site.cluster.log_of("gateway"), site.cluster.log_of("n1"), second.log_of("gateway")]
     {
         assert!(!["pcs_", "pmk_", "pcl_"].iter().any(|prefix| log.contains(prefix)), "{log}");
@@ -76,6 +77,30 @@ fn a_retry_gives_the_same_secret(script: &Script) {
         let other = Request { idempotency_key: client::new_key(), ..request };
         assert_ne!(other.send(&script.http).unwrap()["secret"], first["secret"]);
     }
+}
+
+/// It ends all of the tenant's credentials, so it runs last.
+fn a_revoked_api_key_keeps_or_ends_credentials_as_told(site: &Site, mut script: Script) {
+    let operate = |words: &str| site.cluster.run(&format!("{words} --api-key {}", site.keys[0]));
+    for name in ["rotated", "leaked"] {
+        let (_, key, _) = operate(&format!("keys new --tenant 1 --scope tenant --name {name}"));
+        script.set("$issuer", key.trim());
+        script.step(&format!("${name} = as $issuer $shop/merchant-keys {{}}")).unwrap();
+    }
+    let mut step = |step: &str| script.step(step).unwrap();
+    let (code, _, said) = operate("keys revoke rotated");
+    assert!(code == 2 && said.contains("still valid"), "{code}: {said}");
+    assert_eq!(operate("keys revoke rotated --credentials keep").0, 0);
+    step("as $rotated $shop");
+    (3..16).for_each(|_| step("as $issuer $shop/merchant-keys {}"));
+    step("as $leaked $shop");
+
+    assert_eq!(operate("keys revoke leaked --credentials end").0, 0);
+    step("as $leaked !UNAUTHENTICATED $shop");
+    step("as $session !UNAUTHENTICATED $me");
+    step("$shop/credentials !> cred_");
+    step("$merchant = $shop/merchant-keys {}");
+    step("as $merchant $shop");
 }
 
 fn an_account_has_16_of_each_kind(mut script: Script) {
