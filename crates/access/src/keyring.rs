@@ -115,11 +115,12 @@ impl KeyEntry {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Keyring {
     secrets: Secrets,
     keys: HashMap<KeyMac, KeyEntry>,
     buckets: BTreeMap<TenantId, Arc<Bucket>>,
+    is_file_broken: bool,
 }
 
 impl Keyring {
@@ -144,7 +145,20 @@ impl Keyring {
             }
         }
         let bucket = |(tenant, rate)| (tenant, Arc::new(Bucket::new(rate)));
-        Ok(Self { secrets: secrets.into(), keys, buckets: rates.into_iter().map(bucket).collect() })
+        let buckets = rates.into_iter().map(bucket).collect();
+        Ok(Self { secrets: secrets.into(), keys, buckets, is_file_broken: false })
+    }
+
+    /// A copy for the time in which its file cannot be read.
+    #[must_use]
+    pub fn with_broken_file(&self) -> Self {
+        Self { is_file_broken: true, ..self.clone() }
+    }
+
+    /// Whether any key of the file may have been deleted there.
+    #[must_use]
+    pub const fn is_file_broken(&self) -> bool {
+        self.is_file_broken
     }
 
     /// Takes over the rate-limit state of `before` for each tenant whose rate is unchanged.
@@ -184,7 +198,7 @@ impl Keyring {
             }
         }
         buckets.extend(self.buckets.iter().map(|(tenant, own)| (*tenant, Arc::clone(own))));
-        Self { secrets: self.secrets.clone(), keys, buckets }
+        Self { secrets: self.secrets.clone(), keys, buckets, is_file_broken: self.is_file_broken }
     }
 
     pub fn entries(&self) -> impl Iterator<Item = &KeyEntry> {

@@ -93,6 +93,7 @@ impl Access {
     /// - [`Refusal::InvalidField`] if the tenant header is not a tenant id.
     /// - [`Refusal::DirectoryUnread`] for an unknown key, if the directory has not been read yet.
     /// - [`Refusal::RevocationsUnread`] for any key but those of the key file, if the gateway is cut off from the directory.
+    /// - [`Refusal::KeyFileBroken`] for a key of the key file, if that cannot be read.
     pub fn grant(
         &self,
         authorization: Option<&[u8]>,
@@ -167,6 +168,9 @@ impl Access {
             None => Refusal::DirectoryUnread,
         };
         let key: &KeyEntry = keyring.find(&mac).ok_or(unknown)?;
+        if keyring.is_file_broken() && keys.is_in_file(&key.name) {
+            return Err(Refusal::KeyFileBroken);
+        }
         if !key.is_good_at(runtime::wall_time()) {
             return Err(Refusal::Unauthenticated(CredentialFault::Expired));
         }

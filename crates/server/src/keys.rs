@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use access::Keyring;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use app::exit::Failure;
 use app::key_file::load;
@@ -14,11 +15,14 @@ use app::stamp::Stamp;
 /// The polling interval, which bounds how long a removed key stays valid.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
+/// How long the file may be invalid before its keys are refused. The edit may have deleted one, but may also be unfinished.
+const BROKEN_MAX: Duration = Duration::from_secs(if cfg!(test) { 2 } else { 60 });
+
 /// Loads a key file, and reloads it on each change while a receiver exists. Must be called in a
 /// tokio runtime.
 ///
 /// # Errors
-/// If the first load fails. A later failure is logged, and the previous keys stay in use.
+/// If the first load fails. A later failure is logged, and the previous keys stay in use for [`BROKEN_MAX`].
 pub(crate) fn follow(path: &Path) -> Result<watch::Receiver<Arc<Keyring>>, Failure> {
     let seen = Stamp::of(path);
     let keyring = load(path).map_err(|wrong| Failure::of_problems(&[wrong]))?;
@@ -30,27 +34,36 @@ pub(crate) fn follow(path: &Path) -> Result<watch::Receiver<Arc<Keyring>>, Failu
 
 async fn look(path: PathBuf, mut seen: Option<Stamp>, keyring: watch::Sender<Arc<Keyring>>) {
     let mut turns = tokio::time::interval(LOOK_EVERY);
+    let mut broken_since: Option<Instant> = None;
     loop {
         tokio::select! {
             _ = turns.tick() => {}
             () = keyring.closed() => return,
         }
-        let file = path.clone();
+        let (file, is_broken) = (path.clone(), broken_since.is_some());
         // The disk may be slow, and this thread may also serve calls.
         let looked = tokio::task::spawn_blocking(move || {
             let stamp = Stamp::of(&file);
-            (stamp, (stamp != seen).then(|| load(&file)))
+            (stamp, (stamp != seen || is_broken).then(|| load(&file)))
         });
         let Ok((stamp, read)) = looked.await else { continue };
-        seen = stamp;
+        let has_changed = std::mem::replace(&mut seen, stamp) != stamp;
         match read {
             None => {}
             Some(Ok(new)) => {
                 tracing::info!(file = %path.display(), keys = new.len(), "keys read again");
                 keyring.send_modify(|now| *now = Arc::new(new.after(now)));
+                broken_since = None;
             }
             Some(Err(wrong)) => {
-                tracing::error!(%wrong, "the key file cannot be used; the keys stay as they were");
+                let is_overdue =
+                    broken_since.get_or_insert_with(Instant::now).elapsed() >= BROKEN_MAX;
+                if is_overdue && !keyring.borrow().is_file_broken() {
+                    tracing::error!(%wrong, "the key file cannot be used; refusing its keys");
+                    keyring.send_modify(|now| *now = Arc::new(now.with_broken_file()));
+                } else if has_changed {
+                    tracing::error!(%wrong, "the key file cannot be used; its keys work for at most a minute");
+                }
             }
         }
     }
@@ -72,7 +85,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_change_is_noticed_and_a_broken_file_changes_nothing() {
+    async fn a_change_is_noticed_and_so_is_a_file_that_stays_broken() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("keys.toml");
         let new = |name: &str| {
@@ -87,11 +100,12 @@ mod tests {
 
         let good = std::fs::read_to_string(&path).unwrap();
         std::fs::write(&path, "broken").unwrap();
-        tokio::time::sleep(LOOK_EVERY.saturating_mul(2)).await;
-        assert_eq!(keys.borrow().len(), 2);
+        let broken = tokio::time::timeout(PATIENCE, keys.wait_for(|keys| keys.is_file_broken()));
+        assert_eq!(broken.await.unwrap().unwrap().len(), 2);
         std::fs::remove_file(&path).unwrap();
         std::fs::write(&path, good).unwrap();
         add(&path, new("three")).unwrap();
         until(&mut keys, 3).await;
+        assert!(!keys.borrow().is_file_broken());
     }
 }

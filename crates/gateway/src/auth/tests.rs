@@ -151,6 +151,13 @@ fn a_stream_ends_with_its_key() {
 }
 
 #[test]
+fn the_keys_of_a_broken_file_get_a_retryable_error() {
+    let (access, source, keys) = ring();
+    source.send_modify(|keyring| *keyring = Arc::new(keyring.with_broken_file()));
+    assert_eq!(code(access.grant(Some(&bearer(&keys["shop"])), None)), "NO_LEADER");
+}
+
+#[test]
 fn all_keys_of_a_tenant_share_its_rate() {
     let (access, _source, keys) = ring();
     let grant = |name: &str| access.grant(Some(&bearer(&keys[name])), None).unwrap();

@@ -80,6 +80,11 @@ pub enum Refusal {
         "the gateway has been cut off from the directory for a minute, and cannot tell whether the API key was revoked; try again, or use another gateway"
     )]
     RevocationsUnread,
+    /// Transient too, with the same code.
+    #[error(
+        "the gateway's key file has been invalid for a minute, so it cannot tell whether the API key was deleted there; correct the file as the gateway's log says, and try again"
+    )]
+    KeyFileBroken,
     /// A client gives this one in a gateway's place. It says what each gateway lacks.
     #[error("{0}; upgrade the gateway or use another, and send the same request again")]
     GatewayTooOld(String),
@@ -172,7 +177,7 @@ impl Refusal {
             Self::MethodNotAllowed => "METHOD_NOT_ALLOWED",
             Self::BodyTooLarge(_) => "BODY_TOO_LARGE",
             Self::MediaTypeUnsupported => "MEDIA_TYPE_UNSUPPORTED",
-            Self::DirectoryUnread | Self::RevocationsUnread => "NO_LEADER",
+            Self::DirectoryUnread | Self::RevocationsUnread | Self::KeyFileBroken => "NO_LEADER",
             Self::GatewayTooOld(_) => "GATEWAY_TOO_OLD",
         }
     }
