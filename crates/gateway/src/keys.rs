@@ -6,8 +6,8 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use access::keyring::Keyring;
-use ledger::Directory;
+use access::keyring::{Keyring, Rate};
+use ledger::{Directory, TenantId};
 use tokio::sync::watch;
 
 use crate::cached::may_have_changed;
@@ -64,6 +64,11 @@ impl Keys {
     /// Whether the key file has a key of this name, which hides the directory's.
     pub(crate) fn is_in_file(&self, name: &str) -> bool {
         lock(&self.0).own.file.borrow().entries().any(|key| key.name == name)
+    }
+
+    /// The tenant's rate limit in the key file, which overrides the directory's.
+    pub(crate) fn rate_in_file(&self, tenant: TenantId) -> Option<Rate> {
+        lock(&self.0).own.file.borrow().bucket(tenant).map(|bucket| bucket.rate())
     }
 
     /// The current keyring. Every call after a change sees that change.

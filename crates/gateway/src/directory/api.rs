@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use access::ApiKey;
-use access::keyring::Scope;
+use access::keyring::{Rate, Scope};
 use ledger::directory::{CUT_OFF_DELAY_MS, Name, Record};
 use ledger::{Command, Feature, TenantId, Time};
 use tonic::metadata::MetadataValue;
@@ -146,6 +146,18 @@ impl DirectoryApi {
             return Err(refused(Refusal::field(field, cause)));
         }
         Ok(())
+    }
+
+    /// The refusal of a rate limit that this gateway's key file would override.
+    fn overridden_rate(&self, wanted: &v1::Tenant) -> Option<Refusal> {
+        let (tenant, rate) = (TenantId(wanted.tenant), wanted.rate?);
+        let Rate { per_second, burst } = self.api.access.keys.as_ref()?.rate_in_file(tenant)?;
+        let is_same = (rate.requests_per_second, rate.burst) == (per_second.get(), burst.get());
+        let why = format!(
+            "the gateway's key file limits tenant {} to {per_second} requests a second, in bursts of {burst}; change or delete that limit there",
+            tenant.0
+        );
+        (!is_same).then(|| Refusal::field("tenant.rate", why))
     }
 
     /// Neither default is safe for the credentials of a key: a rotation must keep them, and a leak must end them.
@@ -316,7 +328,12 @@ impl Directory for DirectoryApi {
         call: Request<v1::PutTenantRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, mut call) = (self.operator(&call)?, call);
-        self.api.follower.look(deadline::of_call(call.metadata())).await?;
+        let deadline = deadline::of_call(call.metadata());
+        let overridden = call.get_ref().tenant.as_ref().and_then(|it| self.overridden_rate(it));
+        if let Some(refusal) = overridden {
+            self.refuse_unless_answered(&grant, call.get_ref(), refusal, deadline).await?;
+        }
+        self.api.follower.look(deadline).await?;
         keep_omitted(call.get_mut(), &self.api.follower.known());
         self.change(&grant, &call).await
     }

@@ -277,6 +277,13 @@ fn a_name_in_the_key_file_can_be_neither_created_nor_revoked() {
     refused("keys revoke both");
     assert_eq!(guarded.done("keys list", root), "no keys", "the hidden key is revoked");
 
+    let limited =
+        "keys new --tenant 7 --scope read --name slow --file keys.toml --requests-per-second 50";
+    let limited = guarded.done(limited, root);
+    until("the file is read", || (guarded.run("tables show cards", &limited).0 == 0).then_some(()));
+    refused("tenants put 7 --requests-per-second 1000");
+    guarded.done("tenants put 7 --label shop", root);
+
     let (_, _, err) = guarded.run(&format!("{new} late --expires 2020-01-01T00:00:00Z"), root);
     assert!(err.contains("will not work"), "{err}");
 }
