@@ -37,6 +37,9 @@ enum SessionCommand {
         /// Let it choose the payment password of a wallet that has none. Verify the customer's identity first
         #[arg(long)]
         can_set_first_password: bool,
+        /// Screen that the wallet's address opens, such as /password [default: /]
+        #[arg(long, value_name = "ROUTE")]
+        route: Option<String>,
     },
 }
 
@@ -100,7 +103,7 @@ struct Create {
 }
 
 pub fn run_session(args: &SessionArgs, invocation: &Invocation) -> Result<(), Failure> {
-    let SessionCommand::Create { ref new, can_set_first_password } = args.command;
+    let SessionCommand::Create { ref new, can_set_first_password, ref route } = args.command;
     create(new, invocation, async |client, request| {
         let v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label } = request;
         let request = v1::CreateCustomerSessionRequest {
@@ -109,6 +112,7 @@ pub fn run_session(args: &SessionArgs, invocation: &Invocation) -> Result<(), Fa
             ttl,
             label,
             can_set_first_password,
+            route: route.clone().unwrap_or_default(),
         };
         client.create_customer_session(&request).await
     })

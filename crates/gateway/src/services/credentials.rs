@@ -6,7 +6,7 @@ use products::customer::Body;
 use products::customer::access::CredentialKind;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
-use wire::convert::credentials::{AccessChange, NewCredential, credential};
+use wire::convert::credentials::{AccessChange, NewCredential, credential, wallet_route};
 use wire::convert::{Forbidden, Refusal, customer_of, named_account};
 use wire::proto::v1;
 use wire::proto::v1::credentials_server::Credentials;
@@ -47,19 +47,26 @@ impl Api {
         &self,
         grant: &Grant,
         new: NewCredential<'_>,
+        route: &str,
         caller: Caller,
     ) -> Result<Response<v1::IssuedCredential>, Status> {
         let secrets = self.passwords()?.secrets();
         let (change, id) = AccessChange::issue(new, grant.context()).map_err(refused)?;
+        let deadline = caller.deadline;
         let posted = self.change_access(grant, new.idempotency_key, &change, caller).await?;
         let kind = match new.kind {
             CredentialKind::Session => TokenKind::Session,
             CredentialKind::MerchantKey => TokenKind::MerchantKey,
         };
         let subject = change.account.to_u128();
-        let secret = Token { kind, tenant: grant.tenant, subject, id: id.0 }.secret(secrets);
+        let token = Token { kind, tenant: grant.tenant, subject, id: id.0 };
+        if posted.replayed && !self.is_valid(&token, self.now(deadline).await?, deadline).await? {
+            let why = format!("has created {id}, which has expired or was revoked; use a new key");
+            return Err(refused(Refusal::field("idempotency_key", why)));
+        }
+        let secret = token.secret(secrets);
         let wallet_url = (kind == TokenKind::Session)
-            .then(|| format!("{}/wallet#/?session={secret}", self.public_url));
+            .then(|| format!("{}/wallet#{route}?session={secret}", self.public_url));
         Ok(Response::new(v1::IssuedCredential {
             credential: change.issued(&posted),
             secret,
@@ -87,11 +94,12 @@ impl Credentials for Api {
             ref ttl,
             ref label,
             can_set_first_password,
+            ref route,
         } = *call.get_ref();
         let (kind, ttl) = (CredentialKind::Session, ttl.as_ref());
         let new =
             NewCredential { kind, idempotency_key, account, ttl, label, can_set_first_password };
-        self.issue(&grant, new, caller).await
+        self.issue(&grant, new, wallet_route(route).map_err(refused)?, caller).await
     }
 
     async fn create_merchant_key(
@@ -109,7 +117,7 @@ impl Credentials for Api {
             label,
             can_set_first_password: false,
         };
-        self.issue(&grant, new, caller).await
+        self.issue(&grant, new, "", caller).await
     }
 
     async fn revoke_credential(

@@ -22,6 +22,9 @@ const SESSION_MS_DEFAULT: u64 = 30 * 60 * 1_000;
 /// The maximum lifetime of a merchant key that expires.
 const KEY_MS_MAX: u64 = 3_660 * SESSION_MS_MAX;
 
+/// Room for several ids and aliases.
+const ROUTE_BYTES_MAX: usize = 256;
+
 const CREDENTIALS: &str = "/credentials/";
 
 /// A valid request to change an account's credentials or profile.
@@ -155,6 +158,22 @@ impl AccessChange {
         let created = Time(whole_ms(&Duration { seconds, nanos })?);
         let expires = ttl_ms.map(|ms| created.plus_ms(ms));
         Some(credential(self.account, &Credential { id, label, created, expires }))
+    }
+}
+
+/// Reads a route of the wallet. It may come from a crafted link, and goes into an address beside a session's secret.
+pub fn wallet_route(route: &str) -> Result<&str, Refusal> {
+    let is_plain = |it: u8| it.is_ascii_alphanumeric() || b"_./-".contains(&it);
+    if route.is_empty() {
+        Ok("/")
+    } else if route.starts_with('/')
+        && route.len() <= ROUTE_BYTES_MAX
+        && route.bytes().all(is_plain)
+    {
+        Ok(route)
+    } else {
+        let expected = "`/` and up to 255 letters, digits, `_`, `.`, `/` or `-`";
+        Err(Refusal::field("route", invalid::text(route, "is not a route of the wallet", expected)))
     }
 }
 

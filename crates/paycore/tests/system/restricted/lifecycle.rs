@@ -33,7 +33,7 @@ fn credentials_keep_their_promises() {
     }
     failures.extend(only_the_tenant_unmarks_a_card(fresh(), &site.bank).err());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
-    a_retry_gives_the_same_secret(&fresh());
+    a_retry_gives_the_same_secret_until_it_has_ended(&fresh());
     an_account_has_16_of_each_kind(fresh());
     a_session_is_rate_limited(fresh());
     let second = second_gateway(&site);
@@ -67,13 +67,16 @@ fn only_the_tenant_unmarks_a_card(mut script: Script, bank: &str) -> Result<(), 
     Ok(())
 }
 
-fn a_retry_gives_the_same_secret(script: &Script) {
+fn a_retry_gives_the_same_secret_until_it_has_ended(script: &Script) {
     for request in ["$me/sessions {}", "$shop/merchant-keys {}"] {
         let request = script.request(&Step::parse(request));
         let [first, retry] = [(); 2].map(|()| request.send(&script.http).unwrap());
         assert_eq!(retry["replayed"], true);
         assert_eq!(retry["secret"], first["secret"]);
         assert_eq!(retry["credential"], first["credential"]);
+        let revoke = format!("{}:revoke {{}}", first["credential"]["name"].as_str().unwrap());
+        script.clone().step(&revoke).unwrap();
+        assert_eq!(request.send(&script.http).unwrap_err()["code"], "INVALID_FIELD");
         let other = Request { idempotency_key: client::new_key(), ..request };
         assert_ne!(other.send(&script.http).unwrap()["secret"], first["secret"]);
     }
