@@ -1,7 +1,8 @@
 //! The download of all that is kept about a wallet.
 //!
-//! The file is composed of the API's own reads, which `sections.rs` lists. They pass the guard, so a
-//! session gets nothing that it could not read by itself, except for its wallet's aliases.
+//! The file is composed of the API's own reads, which `sections.rs` lists. They pass the guard as a
+//! session's, so the file has nothing that the customer could not read, except for the wallet's aliases. Only a tenant's
+//! *internal* file is read with the tenant's rights.
 //!
 //! **Invariant:** the file's closing brace is written only after every read has succeeded, and a
 //! stream without it ends in an error.
@@ -35,8 +36,11 @@ impl Services {
         &self,
         grant: Grant,
         credential: Credential,
-        account: &str,
+        DownloadPersonalDataRequest { account, internal }: &DownloadPersonalDataRequest,
     ) -> Result<Parts, Status> {
+        if grant.token_kind().is_some() && *internal {
+            return Err(refused(Refusal::PermissionDenied(Forbidden::TenantOnly("internal"))));
+        }
         if grant.token_kind().is_some() && !grant.owns(account) {
             return Err(refused(Refusal::PermissionDenied(Forbidden::NotOwn("account"))));
         }
@@ -46,6 +50,7 @@ impl Services {
         let deadline = deadline::within(DEADLINE_DEFAULT);
         self.api.check_archive(&grant, &account_name(account), Time(0), deadline).await?;
         let (sender, receiver) = mpsc::channel(1);
+        let grant = if *internal { grant } else { grant.into_session_of(account) };
         let document = Document::new(self.clone(), grant, credential, account, sender);
         tokio::spawn(async move {
             document.send().await;
@@ -84,7 +89,7 @@ impl PersonalData for Services {
             Some(Admitted(grant)) => grant.clone(),
             None => credential.check(&self.api).await?,
         };
-        self.download(grant, credential, &call.get_ref().account).await.map(Response::new)
+        self.download(grant, credential, call.get_ref()).await.map(Response::new)
     }
 }
 

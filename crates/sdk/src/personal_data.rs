@@ -10,7 +10,7 @@ use crate::client::Client;
 use crate::error::Error;
 
 impl Client {
-    /// Streams all that is kept about a wallet, as the pieces of one JSON document. The document is
+    /// Streams what a wallet's customer may see of it, as the pieces of one JSON document. The document is
     /// complete if the stream ends without an error.
     ///
     /// # Errors
@@ -19,7 +19,26 @@ impl Client {
         &self,
         account: AccountId,
     ) -> Result<impl Stream<Item = Result<String, Error>> + Send + use<>, Error> {
-        let request = DownloadPersonalDataRequest { account: account_name(account) };
+        self.download(account, false).await
+    }
+
+    /// Like [`Self::personal_data`], with what the customer may not see.
+    ///
+    /// # Errors
+    /// As [`Self::personal_data`].
+    pub async fn internal_personal_data(
+        &self,
+        account: AccountId,
+    ) -> Result<impl Stream<Item = Result<String, Error>> + Send + use<>, Error> {
+        self.download(account, true).await
+    }
+
+    async fn download(
+        &self,
+        account: AccountId,
+        internal: bool,
+    ) -> Result<impl Stream<Item = Result<String, Error>> + Send + use<>, Error> {
+        let request = DownloadPersonalDataRequest { account: account_name(account), internal };
         let parts = self.once(|| self.stream(timed(request.clone(), self.timeout()))).await?;
         Ok(stream::try_unfold(Some(parts), |parts| async move {
             let Some(mut parts) = parts else { return Ok(None) };

@@ -163,6 +163,15 @@ impl Grant {
         self.restriction.as_ref().map(|restriction| restriction.token.kind)
     }
 
+    /// Narrows an API key's grant to what a session of the wallet may read.
+    #[must_use]
+    pub fn into_session_of(mut self, account: AccountId) -> Self {
+        let (tenant, subject) = (self.tenant, account.to_u128());
+        let token = Token { kind: TokenKind::Session, tenant, subject, id: u64::MAX };
+        self.restriction.get_or_insert_with(|| Arc::new(Restriction { token }));
+        self
+    }
+
     #[must_use]
     pub fn sender(&self) -> Sender {
         let credential = match self.token_kind() {

@@ -172,7 +172,9 @@ impl Document {
     async fn next(&mut self, pages: &mut Pages<'_>) -> Result<Option<Vec<Value>>, Status> {
         let Some(query) = pages.query.take() else { return Ok(None) };
         if Instant::now() >= self.check_at {
-            self.grant = self.credential.check(&self.services.api).await?;
+            let grant = self.credential.check(&self.services.api).await?;
+            let is_internal = self.grant.token_kind().is_none();
+            self.grant = if is_internal { grant } else { grant.into_session_of(self.account) };
             self.check_at = deadline::within(CHECK_EVERY);
         }
         let mut request = pages.route.decode(&[], &query, None, &[]).map_err(refused)?.message;

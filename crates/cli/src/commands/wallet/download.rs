@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::PathBuf;
 
 use app::exit::Failure;
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt};
 
 use crate::commands::context::CliContext;
 
@@ -21,6 +21,9 @@ pub(super) struct Args {
     /// Output file
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
+    /// Add what the customer may not see: metadata, holds, and the merchants' side of charges and refunds
+    #[arg(long)]
+    internal: bool,
 }
 
 pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
@@ -35,7 +38,11 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
     let mut file = File::create_new(&partial).map_err(failed)?;
     let written = app::block_on(async {
         let client = context.connect().await?;
-        let mut parts = std::pin::pin!(client.personal_data(account).await?);
+        let mut parts = if args.internal {
+            client.internal_personal_data(account).await?.boxed()
+        } else {
+            client.personal_data(account).await?.boxed()
+        };
         while let Some(part) = parts.try_next().await? {
             file.write_all(part.as_bytes()).map_err(failed)?;
         }

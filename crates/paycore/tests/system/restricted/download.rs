@@ -21,6 +21,7 @@ given $line:pay {"payee": "$shop", "amount": ¥900}
 given $line:convert {"amount": ¥300, "instalments": {"periods": 3}, "password": "$password"}
 given $me/score:open {"birth_date": "1990-05-17"}
 given $friend/personal-data -> offers/off_
+given as $session !PERMISSION_DENIED $me/personal-data?internal=true
 "#;
 
 const GIFT: &str = r#"transfers {"debit_account": "$friend", "credit_account": "$me", "amount": ¥1, "memo": "gift", "metadata": {"tier": "internal"}}"#;
@@ -35,14 +36,15 @@ fn the_file_has_every_page_and_only_what_the_caller_may_see() {
     script.run(&table("access.txt"), "once").and_then(|()| script.run(STORY, "given")).unwrap();
     (0..GIFTS).for_each(|_| script.step(GIFT).unwrap());
     let path = site.cluster.home.path().join("data.json");
-    let download = |secret: &str| {
-        let words = format!("wallet download $me --out {} --api-key {secret}", path.display());
+    let download = |secret: &str, flag: &str| {
+        let words =
+            format!("wallet download $me --out {} --api-key {secret}{flag}", path.display());
         site.cluster.run(&script.fill(&words))
     };
-    assert!(download(&site.keys[2]).2.contains("ACCOUNT_NOT_FOUND") && !path.exists());
+    assert!(download(&site.keys[2], "").2.contains("ACCOUNT_NOT_FOUND") && !path.exists());
 
-    for (secret, is_tenant) in [("$session", false), ("$key", true)] {
-        let (code, _, errors) = download(secret);
+    for (secret, is_internal) in [("$session", false), ("$key", false), ("$key", true)] {
+        let (code, _, errors) = download(secret, if is_internal { " --internal" } else { "" });
         assert_eq!(code, 0, "{errors}");
         let text = std::fs::read_to_string(&path).unwrap();
         let file: Value = serde_json::from_str(&text).unwrap();
@@ -51,15 +53,17 @@ fn the_file_has_every_page_and_only_what_the_caller_may_see() {
             assert_eq!(rows(section).len(), 1, "{section}");
         }
         assert!(text.contains("2025550142"), "the handle is missing");
-        assert_eq!(file.get("charges").is_some(), is_tenant);
+        assert_eq!(file.get("charges").is_some(), is_internal);
         for section in ["postings", "events"] {
             let gifts = rows(section).iter().filter(|row| row.to_string().contains("gift"));
             assert_eq!(gifts.count(), GIFTS, "{section}");
         }
-        let step = Step { caller: secret, request: "$me/personal-data", ..Step::default() };
+        let request =
+            if is_internal { "$me/personal-data?internal=true" } else { "$me/personal-data" };
+        let step = Step { caller: secret, request, ..Step::default() };
         for text in [text, script.request(&step).send(&script.http).unwrap().to_string()] {
             assert!(text.contains("acc_mine") && !text.contains("not-mine"));
-            assert_eq!(text.contains("internal"), is_tenant);
+            assert_eq!(text.contains("internal"), is_internal);
         }
     }
 }
