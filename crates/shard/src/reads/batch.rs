@@ -26,6 +26,12 @@ pub async fn answer_any(
     find: impl Fn(u32) -> Option<Arc<Replica>>,
     request: ReadRequest,
 ) -> Result<ReadReply, Failure> {
+    // These two tell what an old replica knows of the cluster.
+    let takes_any_age =
+        matches!(request.question, Some(Question::Status(_) | Question::Directory(_)));
+    if request.stale_ok && !takes_any_age && replica.group().is_too_old() {
+        return Err(Failure::NoLeader);
+    }
     let Some(Question::Batch(batch)) = request.question else {
         return answer((node_id, leader), replica, request).await;
     };
