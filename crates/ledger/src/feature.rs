@@ -336,6 +336,8 @@ features! {
         CheckedTables,
         /// The revocation of an API key cannot end sessions and merchant keys.
         LeakedKeys,
+        /// A retry puts an erased wallet's text into the nodes' log again, and no purge follows.
+        PurgedRetries,
         /// A wallet's owner is stored as a hash without a key, which can confirm a guess after an erasure.
         KeyedOwners,
         /// A gateway without a password secret indexes a wallet's metadata by a hash that can confirm a guess.

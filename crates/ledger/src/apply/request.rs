@@ -67,6 +67,9 @@ impl Ledger {
         let key = request.scoped_key();
         let mut attempt = Attempt { position, request, key, fingerprint, fetched };
         if let Some(said) = self.replay(&attempt) {
+            if self.erased_at().is_some() {
+                self.note_retry(&request.command, fetched);
+            }
             return said;
         }
         if let Err(said) = self.admit(&attempt) {

@@ -54,6 +54,16 @@ impl Ledger {
         self.output.author = Author::default();
     }
 
+    /// Has the log purged again if a request that is not executed has brought an erased wallet's text.
+    #[cold]
+    pub(crate) fn note_retry(&mut self, command: &Command, fetched: &Fetched) {
+        if self.has(Feature::PurgedRetries)
+            && let Some(wallet) = self.person_of(command, fetched)
+        {
+            self.note_if_erased(Person::of(wallet));
+        }
+    }
+
     /// Whether a command repeats the one whose fingerprint is stored under its key.
     #[inline]
     pub(crate) fn is_retry(

@@ -322,6 +322,29 @@ fn a_leaked_key_cuts_off_the_credentials_of_all_that_it_could_act_for() {
 }
 
 #[test]
+fn a_retry_with_an_erased_wallets_text_is_purged_again() {
+    for (level, is_purged) in [(LEVEL_5, false), (LEVEL_MAX, true)] {
+        let mut cluster = Cluster::created_at(level);
+        let [books, lin] = [0, 1].map(AccountId::from_u128);
+        let entry = Box::new(AuditEntry::Entropy(Secret::default()));
+        cluster.ask(OPERATOR, Command::Audit { books, entry }).outcome.unwrap();
+        let name = || direct(Name::Alias(OPERATOR, "lin".to_owned()), Record::Alias(lin));
+        cluster.ask(OPERATOR, name()).outcome.unwrap();
+        let key = cluster.keys;
+        let erased = Message::Privacy(Box::new(PrivacyMessage::Erased(lin)));
+        let message = Some((cluster.meta().ledger.inbox(0) + 1, erased));
+        cluster
+            .ask(OPERATOR, Command::Deliver { books, from: 0, acked: 0, message })
+            .outcome
+            .unwrap();
+        let erased_at = cluster.meta().ledger.erased_at();
+        cluster.keys = key - 1;
+        assert!(cluster.ask(OPERATOR, name()).replayed);
+        assert_eq!(cluster.meta().ledger.erased_at() > erased_at, is_purged, "level {level}");
+    }
+}
+
+#[test]
 fn an_erasure_removes_aliases_and_their_tombstones() {
     let mut cluster = Cluster::created_at(LEVEL_4);
     let [books, lin, wang] = [0, 1, 2].map(AccountId::from_u128);
