@@ -188,7 +188,7 @@ impl Setup {
             &topology,
             directory.clone(),
             shared.views,
-            PairTags(options.passwords.as_ref().map(|it| it.secrets().clone())),
+            PairTags::new(options.passwords.as_ref()),
         );
         let reads = Arc::new(reads);
         let follower =

@@ -39,7 +39,7 @@ impl Api {
     ) -> Result<bool, Status> {
         let record = self.customer_record(tenant, account, deadline).await?;
         let record = record.unwrap_or_else(|| Body::new(account));
-        let secrets = self.passwords()?.secrets().all_and_retired();
+        let secrets = self.passwords()?.stored_secrets();
         let fingerprints: Vec<_> = secrets.map(|it| fingerprint(it, tenant, number)).collect();
         if record.is_marked(card.id, &fingerprints) {
             return Ok(true);
@@ -116,7 +116,7 @@ impl Cards for Api {
         call: Request<v1::VerifyCardRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let (secret, asked) = (self.passwords()?.secrets().current(), call.into_inner());
+        let (secret, asked) = (self.passwords()?.lasting_secret(), call.into_inner());
         let (new, name) = convert::card_to_verify(asked.clone(), grant.context(), &self.banks)
             .map_err(refused)?;
         self.make_customer(&grant, &asked.idempotency_key, &asked.account, &caller).await?;

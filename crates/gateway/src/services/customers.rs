@@ -66,7 +66,7 @@ impl Api {
         let asked = self.card_banks()?.token(new.bank.number, new.number.clone());
         let deadline = caller.deadline;
         let CardToken { token, funding } = known_card(in_time(asked, deadline).await, "number")?;
-        let secret = self.passwords.as_ref().map(|passwords| passwords.secrets().current());
+        let secret = self.passwords.as_ref().map(super::passwords::Passwords::lasting_secret);
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
         let BoundCard { make, bind, call } = new.bound(token, fingerprint, currency);
         self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?;

@@ -75,7 +75,19 @@ impl Passwords {
         Self { room: Arc::new(TenantPool::new(at_once, at_once)), ..self }
     }
 
-    /// These secrets also authenticate payment codes and key the card fingerprints.
+    /// The secret that never rotates. It also keys card fingerprints and the tags of metadata.
+    pub(crate) const fn lasting_secret(&self) -> &MacKey {
+        &self.secret_for_owners
+    }
+
+    /// Every secret that a stored fingerprint or tag may have, the lasting one first. An upgraded cluster has used the password secrets.
+    pub(crate) fn stored_secrets(&self) -> impl Iterator<Item = &MacKey> {
+        let lasting = self.lasting_secret().fingerprint();
+        let others = self.secrets.all_and_retired().filter(move |it| it.fingerprint() != lasting);
+        std::iter::once(self.lasting_secret()).chain(others)
+    }
+
+    /// These secrets also authenticate payment codes and credentials.
     pub(crate) const fn secrets(&self) -> &Secrets {
         &self.secrets
     }
