@@ -58,7 +58,8 @@ impl Bucket {
         Self { rate, limiter, clock, wallets: OnceLock::new() }
     }
 
-    pub(crate) const fn rate(&self) -> Rate {
+    #[must_use]
+    pub const fn rate(&self) -> Rate {
         self.rate
     }
 

@@ -224,7 +224,7 @@ fn name(command: &Command) -> &'static str {
             "deliver-freeze-confirmed"
         }
         Command::Direct { record, .. } | Command::Report { record, .. } => match record {
-            Record::Gone | Record::DeletedAlias(_) => "direct-gone",
+            Record::Gone | Record::DeletedAlias(_) | Record::Leaked => "direct-gone",
             Record::Node(_) => "report-node",
             Record::Placement(_) => "report-placement",
             Record::Tenant(_) => "direct-tenant",
