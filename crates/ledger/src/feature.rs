@@ -338,6 +338,8 @@ features! {
         LeakedKeys,
         /// A retry puts an erased wallet's text into the nodes' log again, and no purge follows.
         PurgedRetries,
+        /// A payment card's number in a memo or in metadata is stored whole.
+        MaskedCardNumbers,
         /// A wallet's owner is stored as a hash without a key, which can confirm a guess after an erasure.
         KeyedOwners,
         /// A gateway without a password secret indexes a wallet's metadata by a hash that can confirm a guess.

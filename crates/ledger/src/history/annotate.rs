@@ -127,6 +127,9 @@ impl Ledger {
 
     /// How a request's annotation is indexed, given whose text it is.
     fn indexed(&self, request: &Request, mut annotation: Annotation) -> Indexed {
+        if self.has(Feature::MaskedCardNumbers) {
+            annotation.mask_card_numbers();
+        }
         let mut tags = Vec::new();
         match self.output.author.cipher {
             _ if !self.has(Feature::KeyedMetadata) => {}

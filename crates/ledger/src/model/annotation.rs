@@ -1,4 +1,4 @@
-//! A caller's memo and metadata. The ledger stores them and never interprets them.
+//! A caller's memo and metadata. The ledger stores them, and interprets nothing but card numbers.
 //!
 //! An [`Annotation`] is within its limits by construction, also when it is decoded. Its pairs are
 //! sorted by key, so equal annotations have equal bytes and equal fingerprints.
@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use bincode::de::Decoder;
 use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
+
+use crate::model::card_numbers;
 
 /// The longest memo, in bytes of UTF-8: 85 Chinese characters.
 pub const MEMO_BYTES_MAX: usize = 256;
@@ -132,6 +134,14 @@ impl Annotation {
     pub(crate) fn with_references(mut self, references: Self) -> Self {
         self.metadata.extend(references.metadata);
         self
+    }
+
+    /// No length changes, so it stays within its limits.
+    pub(crate) fn mask_card_numbers(&mut self) {
+        card_numbers::mask_memo(&mut self.memo);
+        for (key, value) in &mut self.metadata {
+            card_numbers::mask_value(key, value);
+        }
     }
 
     pub(crate) fn with_memo_of(self, other: &Self) -> Self {

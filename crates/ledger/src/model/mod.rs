@@ -8,6 +8,7 @@ pub(crate) mod amount;
 pub(crate) mod annotation;
 mod asset;
 pub(crate) mod blockers;
+mod card_numbers;
 pub(crate) mod credential;
 mod currencies;
 pub(crate) mod date;

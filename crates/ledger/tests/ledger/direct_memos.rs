@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::feature::LEVEL_4;
+use ledger::feature::{LEVEL_4, LEVEL_5};
 use ledger::{Amount, Annotated, Annotation, Command, Currency, LEVEL_MAX, Rejection};
 
 use crate::net::{Net, account};
@@ -52,4 +52,20 @@ fn a_refused_payment_returns_after_its_memo_was_handed_over() {
     assert!(matches!(net.outcomes[&refused], Err(Rejection::Returned { .. })));
     net.outcomes[&behind].unwrap();
     assert_eq!([0, 1].map(|it| net.balance(account(it)).0), [70, 130]);
+}
+
+#[test]
+fn a_card_number_in_a_memo_is_paid_and_masked() {
+    let memo = "card 4111111111111111";
+    for (level, stored) in [(LEVEL_5, memo), (LEVEL_MAX, "card ************1111")] {
+        let (mut net, mut request) = (net(level, true), request(0, rent(1)));
+        request.attach(|it| it.annotation = Annotation::new(memo.into(), BTreeMap::new()).unwrap());
+        let key = net.send(request.command).scoped_key();
+        net.drain();
+        let scan = Annotated::Transfer(net.outcomes[&key].unwrap().transfer).scan();
+        for ledger in &net.ledgers[..2] {
+            let copy = ledger.recent_children(&scan).pop().unwrap();
+            assert_eq!(ledger.read_annotation(&copy.value).unwrap().annotation.memo(), stored);
+        }
+    }
 }

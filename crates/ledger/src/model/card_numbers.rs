@@ -1,0 +1,160 @@
+//! Masks payment card numbers in a caller's text.
+//!
+//! One number in ten passes Luhn's check, so an order number can look like a card's. A number is masked only if it also has a
+//! network's prefix, and is called a card or printed like one. The rule decides what is stored, so it never changes.
+
+use std::ops::RangeInclusive;
+
+/// How cards are printed, and the same lengths in one piece. The longer of two shapes comes first.
+const SHAPES: [&[u8]; 6] = [
+    b"#### #### #### #### ###",
+    b"#### #### #### ####",
+    b"#### ###### #####",
+    b"###################",
+    b"################",
+    b"###############",
+];
+const DIGITS_MIN: usize = 15;
+const DIGITS_SHOWN: usize = 4;
+
+/// The first four digits of Mir, Mastercard, American Express, JCB, Visa, Discover and UnionPay.
+const PREFIXES: [RangeInclusive<u32>; 8] = [
+    2200..=2720,
+    3400..=3499,
+    3528..=3589,
+    3700..=3799,
+    4000..=5599,
+    6011..=6011,
+    6200..=6299,
+    6440..=6599,
+];
+
+const LABELS: [&str; 7] = ["card", "cardno", "cardnum", "cardnumber", "ccnumber", "卡", "卡号"];
+
+/// What may precede a label in a key. A program reads its metadata back, so a gift card's or a loyalty card's number stays.
+const KINDS: [&str; 7] = ["", "credit", "debit", "bank", "payment", "信用", "银行"];
+
+#[inline]
+pub(super) fn mask_memo(memo: &mut String) {
+    if has_enough_digits(memo) {
+        mask(memo, |before, shape| {
+            let is_printed = shape.contains(&b' ') && !shape.contains(&b'-');
+            let before = letters(before);
+            is_printed || LABELS.iter().any(|label| before.ends_with(label))
+        });
+    }
+}
+
+#[inline]
+pub(super) fn mask_value(key: &str, value: &mut String) {
+    if has_enough_digits(value) {
+        let key = letters(key);
+        let mut kinds = LABELS.iter().filter_map(|label| key.strip_suffix(label));
+        if key == "pan" || kinds.any(|kind| KINDS.contains(&kind)) {
+            mask(value, |_, _| true);
+        }
+    }
+}
+
+#[inline]
+fn has_enough_digits(text: &str) -> bool {
+    text.len() >= DIGITS_MIN && text.bytes().filter(u8::is_ascii_digit).count() >= DIGITS_MIN
+}
+
+/// The text in lower case, without spaces and punctuation. Unicode's tables change, so only fixed ranges count as letters.
+fn letters(text: &str) -> String {
+    let is_letter =
+        |it: &char| it.is_ascii_alphanumeric() || ('\u{4e00}'..='\u{9fff}').contains(it);
+    text.chars().filter(is_letter).map(|it| it.to_ascii_lowercase()).collect()
+}
+
+/// `is_meant` gets the text before a possible card number, and the number.
+#[cold]
+fn mask(text: &mut String, is_meant: impl Fn(&str, &[u8]) -> bool) {
+    for start in 0..text.len() {
+        let Some((before, rest)) = text.split_at_checked(start) else { continue };
+        let Some(number) = card_at(before, rest) else { continue };
+        if is_meant(before, number) {
+            let hidden = number.iter().take(number.len().saturating_sub(DIGITS_SHOWN));
+            let stars: String =
+                hidden.map(|it| if it.is_ascii_digit() { '*' } else { char::from(*it) }).collect();
+            text.replace_range(start..start.saturating_add(stars.len()), &stars);
+        }
+    }
+}
+
+/// The card number with which `rest` begins, unless it is part of a longer number.
+fn card_at<'a>(before: &str, rest: &'a str) -> Option<&'a [u8]> {
+    let before = before.strip_suffix([' ', '-']).unwrap_or(before);
+    if before.ends_with(|it: char| it.is_ascii_digit()) {
+        return None;
+    }
+    SHAPES.iter().find_map(|shape| {
+        let (number, after) = rest.as_bytes().split_at_checked(shape.len())?;
+        let fits = |(wanted, byte): (&u8, &u8)| {
+            if *wanted == b'#' { byte.is_ascii_digit() } else { matches!(byte, b' ' | b'-') }
+        };
+        let goes_on = matches!(
+            after,
+            [b'0'..=b'9', ..]
+                | [b' ' | b'-', b'0'..=b'9', b'0'..=b'9', b'0'..=b'9', b'0'..=b'9', ..]
+        );
+        (shape.iter().zip(number).all(fits) && !goes_on && is_card(number)).then_some(number)
+    })
+}
+
+fn is_card(number: &[u8]) -> bool {
+    let digits = || number.iter().filter_map(|it| char::from(*it).to_digit(10));
+    let prefix = digits().take(4).fold(0_u32, |sum, it| sum.saturating_mul(10).saturating_add(it));
+    let weighted =
+        digits().rev().zip([1, 2].into_iter().cycle()).map(|(it, by)| it.saturating_mul(by));
+    let luhn: u32 = weighted.map(|it| if it > 9 { it.saturating_sub(9) } else { it }).sum();
+    luhn.is_multiple_of(10) && PREFIXES.iter().any(|range| range.contains(&prefix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_memo_loses_only_a_number_that_is_called_a_card_or_printed_like_one() {
+        let masked = |memo: &str| {
+            let mut memo = memo.to_owned();
+            mask_memo(&mut memo);
+            memo
+        };
+        for (memo, stored) in [
+            ("to 4111 1111 1111 1111 12/27", "to **** **** **** 1111 12/27"),
+            ("Card no. 5555-5555-5555-4444", "Card no. ****-****-****-4444"),
+            ("卡号：6200000000000005。", "卡号：************0005。"),
+            ("3782 822463 10005", "**** ****** *0005"),
+        ] {
+            assert_eq!(masked(memo), stored);
+        }
+        for memo in [
+            "order 4111111111111111",
+            "voucher 4111-1111-1111-1111",
+            "card 4111111111111112",
+            "card 9111111111111110",
+            "4111 1111 1111 1111 1111",
+            "DE89 4111 1111 1111 1111",
+        ] {
+            assert_eq!(masked(memo), memo);
+        }
+    }
+
+    #[test]
+    fn a_value_is_masked_only_under_a_key_that_says_payment_card() {
+        for (key, is_masked) in [
+            ("cardNumber", true),
+            ("credit_card", true),
+            ("PAN", true),
+            ("gift_card", false),
+            ("order", false),
+        ] {
+            let mut value = "4111111111111111".to_owned();
+            mask_value(key, &mut value);
+            assert_eq!(value == "************1111", is_masked, "{key}");
+        }
+    }
+}
