@@ -14,15 +14,17 @@ use crate::error::{ApiError, Code, Result};
 use crate::format::ID_CHARS_MAX;
 use crate::input::Input;
 use crate::key_mode::KeyMode;
+use crate::known_fields;
 use crate::listener::{Listener, Merchant, find_account};
 use crate::signature::Authorization;
 
 /// Room for the largest service order, with every character escaped.
 const BODY_BYTES_MAX: usize = 128 << 10;
 
-/// A parsed object takes 700 bytes and a value 32, so these keep a body within ten times its limit.
-const BRACES_MAX: usize = 1_024;
-const COMMAS_MAX: usize = 4_096;
+/// A parsed object takes 700 bytes and a list 150, so these keep a request within ten times the body's limit.
+const BRACES_MAX: usize = 512;
+const COMMAS_MAX: usize = 2_048;
+const PARAMETERS_MAX: usize = 64;
 
 /// A slow sender holds a connection for no longer than this.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -58,7 +60,12 @@ impl Call {
         let body = body?;
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
         let merchant = authorization.verify(request.method().as_str(), target, &body)?;
-        let input = parse(request, &body).map_err(|why| ApiError::new(Code::PARAM_ERROR, why))?;
+        let is_post = request.method() == Method::POST;
+        let input = if is_post { parse_body(&body) } else { parse_query(request.query_string()) };
+        let input = input.map_err(|why| ApiError::new(Code::PARAM_ERROR, why))?;
+        if is_post {
+            known_fields::check(&input)?;
+        }
         let path = Input { location: "path", fields: request.match_info().iter().collect() };
         let key_mode =
             KeyMode::of_request(&listener, header(request, "wechatpay-serial"), request.path());
@@ -117,17 +124,21 @@ impl Call {
     }
 }
 
-fn parse(request: &HttpRequest, body: &[u8]) -> std::result::Result<Input, String> {
-    if request.method() == Method::POST {
-        let count = |marks: &[u8]| body.iter().filter(|byte| marks.contains(byte)).count();
-        if count(b"{") > BRACES_MAX || count(b"[,") > COMMAS_MAX {
-            return Err(format!("the body has over {BRACES_MAX} objects or {COMMAS_MAX} values"));
-        }
-        let fields: Map<_, _> = serde_json::from_slice(body)
-            .map_err(|why| format!("the body is not a JSON object: {why}"))?;
-        return Ok(Input { location: "body", fields: fields.into() });
+fn parse_body(body: &[u8]) -> std::result::Result<Input, String> {
+    let count = |marks: &[u8]| body.iter().filter(|byte| marks.contains(byte)).count();
+    if count(b"{") > BRACES_MAX || count(b"[,") > COMMAS_MAX {
+        return Err(format!("the body has over {BRACES_MAX} objects or {COMMAS_MAX} values"));
     }
-    let query = Query::<BTreeMap<String, String>>::from_query(request.query_string());
+    let fields: Map<_, _> = serde_json::from_slice(body)
+        .map_err(|why| format!("the body is not a JSON object: {why}"))?;
+    Ok(Input { location: "body", fields: fields.into() })
+}
+
+fn parse_query(query: &str) -> std::result::Result<Input, String> {
+    if query.split('&').count() > PARAMETERS_MAX {
+        return Err(format!("the query has over {PARAMETERS_MAX} parameters"));
+    }
+    let query = Query::<BTreeMap<String, String>>::from_query(query);
     Ok(Input { location: "query", fields: json!(query.map_err(|why| why.to_string())?.0) })
 }
 
@@ -145,4 +156,54 @@ pub(crate) async fn read_body(payload: Payload) -> Result<Bytes> {
         Err(_) => format!("did not arrive within {BODY_TIMEOUT:?}"),
     };
     Err(ApiError::new(Code::INVALID_REQUEST, format!("the body {problem}")))
+}
+
+#[cfg(test)]
+#[expect(clippy::arithmetic_side_effects, reason = "a test that overflows has failed")]
+mod tests {
+    use std::time::Instant;
+
+    use super::*;
+
+    /// A body of the largest size, with `count` copies of each item.
+    fn body(items: &[(&str, usize)]) -> String {
+        let items: String =
+            items.iter().map(|(it, count)| format!("{it},").repeat(*count)).collect();
+        let filler = "x".repeat(BODY_BYTES_MAX - items.len() - 10);
+        format!(r#"{{"a":[{items}"{filler}"]}}"#)
+    }
+
+    fn resident_bytes() -> usize {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap();
+        let size = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
+        size.trim_end_matches("kB").trim().parse::<usize>().unwrap() << 10
+    }
+
+    #[test]
+    fn the_worst_inputs_are_refused_at_once() {
+        let began = Instant::now();
+        for item in [r#"{"":0}"#, "[0]", "0"] {
+            let worst = body(&[(item, (BODY_BYTES_MAX - 10) / (item.len() + 1))]);
+            assert!(
+                parse_body(worst.as_bytes()).is_err_and(|why| why.contains("has over")),
+                "{item}"
+            );
+        }
+        assert!(parse_body("[".repeat(COMMAS_MAX).as_bytes()).is_err());
+        let names: Vec<_> = (0..12_000).map(|number| format!("{number:x}")).collect();
+        assert!(parse_query(&names.join("&")).is_err_and(|why| why.contains("has over")));
+        assert!(began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
+    }
+
+    /// It holds many copies, so that other tests' memory does not count for much.
+    #[test]
+    fn the_worst_body_that_is_parsed_takes_at_most_ten_times_the_size_limit() {
+        const COPIES: usize = 64;
+        let (objects, nested) = (BRACES_MAX - 1, format!("{}0{}", "[".repeat(15), "]".repeat(15)));
+        let worst = body(&[(r#"{"a":"b"}"#, objects), (&nested, (COMMAS_MAX - BRACES_MAX) / 16)]);
+        let before = resident_bytes();
+        let parsed = [(); COPIES].map(|()| (worst.clone(), parse_body(worst.as_bytes()).unwrap()));
+        let each = resident_bytes().saturating_sub(before) / parsed.len();
+        assert!(each <= 10 * BODY_BYTES_MAX, "{each} bytes");
+    }
 }

@@ -1,4 +1,4 @@
-//! The fields of a request, named by JSON pointer as in an error's `detail`. Unknown fields are ignored.
+//! The fields of a request, named by JSON pointer as in an error's `detail`.
 
 use std::fmt::Display;
 

@@ -16,6 +16,7 @@ mod format;
 mod input;
 mod key_mode;
 mod keys;
+mod known_fields;
 mod listener;
 mod notifications;
 mod records;

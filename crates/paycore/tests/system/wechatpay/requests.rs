@@ -80,6 +80,18 @@ fn wrong_fields(site: &Site, order: &Value) {
         400,
         "APPID_MCHID_NOT_MATCH",
     );
+    for (name, value, field) in [
+        ("sub_mchid", json!(RIVAL), "/sub_mchid"),
+        ("payer", json!({ "identity": { "type": "IDCARD" } }), "/payer/identity"),
+        ("settle_info", json!({ "subsidy_amount": 10 }), "/settle_info/subsidy_amount"),
+    ] {
+        let mut order = order.clone();
+        (order["goods_tag"], order[name]) = (json!("WXG"), value);
+        assert_eq!(
+            assert_error(site.call(SHOP, NATIVE, &order), 400, "PARAM_ERROR")["field"],
+            field
+        );
+    }
     assert_error(site.call(SHOP, NATIVE, &json!([])), 400, "PARAM_ERROR");
     assert_error(site.call(SHOP, "/v3/pay/transactions/h5", order), 404, "NOT_FOUND");
     for (date, code) in [("2027-02-28", "NO_STATEMENT_EXIST"), ("2027-02-29", "PARAM_ERROR")] {
