@@ -47,6 +47,13 @@ impl<T: Described> Incoming for T {
     }
 }
 
+/// Its method checks it.
+impl Incoming for Encoded {
+    fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
+        Ok(Self(bytes::Bytes::copy_from_slice(bytes)))
+    }
+}
+
 /// A message that may have unknown fields.
 pub(crate) trait Weighed: Message + Default {
     /// Refuses bytes whose lists would take too much memory.
