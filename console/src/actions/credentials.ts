@@ -24,7 +24,7 @@ export const setHandle = ({ name }: Account, { handle }: Payee) =>
     title: t('Set the handle', '设置手机号或用户名'),
     hint: t('Payers find the wallet by it. Leave it empty to remove it.', '付款方可凭此找到该钱包，留空则解除绑定。'),
     fields: { handle: { label: t('Phone number or handle', '手机号或用户名'), value: handle, isOptional: true } },
-    command: (values, key) => `${paycore('payee handle', [aliases.of(name)], {}, key)} ${quote(values.handle)}`,
+    command: (values, key) => `${paycore('payee handle', [aliases.of(name)], {}, key)} ${values.handle ? quote(values.handle) : '--remove'}`,
     run: (values, key) => post(`${name}/handle:set`, values, key),
   });
 

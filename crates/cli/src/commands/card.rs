@@ -246,7 +246,7 @@ struct Identify {
     /// The verified date of birth, which a session needs to open a score or apply for credit
     #[arg(long, value_name = "YYYY-MM-DD")]
     born: Option<String>,
-    /// The --owner that the account was opened with. Accounts linked this way share their limits and fee-free quota
+    /// The account's owner, whose accounts share their limits and fee-free quota [default: the --owner that it was opened with]
     #[arg(long, value_name = "NAME")]
     owner: Option<String>,
     #[command(flatten)]

@@ -397,6 +397,32 @@ fn look(directory: &Path, numbers: &[String]) {
 }
 
 #[test]
+fn a_plan_or_a_shared_reminder_drops_nothing_unasked() {
+    let address = free();
+    let cluster = Cluster::builder().start_with_bank(&address, 20);
+    cluster.introduced();
+    let _sim = BankSim::start(&cluster, &address, "");
+    for alias in ["lin", "wang", "chen"] {
+        cluster.json(&format!("account open --currency CNY --alias acc_{alias}"));
+    }
+    typed(&cluster, "card bind acc_lin sim --label visa", "4111111111111111");
+    let [early, late] = [9, 19].map(|days| {
+        let date = Timestamp::now() + SignedDuration::from_hours(days * 24);
+        format!("{}=30.00", date.strftime("%F"))
+    });
+    for (command, first, second) in
+        [("plan", early.as_str(), late.as_str()), ("share-reminder", "acc_wang", "acc_chen")]
+    {
+        let set = |values: &str| format!("card {command} acc_lin visa {values}");
+        cluster.json(&set(first));
+        let (_, _, said) = cluster.run(&set(second));
+        assert!(said.contains("--replace"), "{said}");
+        cluster.json(&set(&format!("{first} {second}")));
+        cluster.json(&set(&format!("{second} --replace")));
+    }
+}
+
+#[test]
 fn the_accounts_of_one_owner_have_one_limit() {
     let cluster = Cluster::builder().shards(2).start_with_bank(&free(), 20);
     cluster.introduced();
@@ -404,7 +430,7 @@ fn the_accounts_of_one_owner_have_one_limit() {
         let open = format!("account open --currency CNY --opening 2000.00 --owner {owner}");
         cluster.json(&open)["account"].as_str().unwrap().to_owned()
     });
-    cluster.json(&format!("card identity {first} --class 1 --owner lin"));
+    cluster.json(&format!("card identity {first} --class 1"));
     for (account, status) in [(&second, 200), (&shop, 400)] {
         let path = format!("/v1/accounts/{account}/customer:set-identity");
         assert_eq!(ask(&cluster, &path, &json!({ "class": 1, "owner": "lin" })).0, status);

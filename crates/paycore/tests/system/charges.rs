@@ -275,3 +275,24 @@ fn arrives(bank: &Bank, balances: [(AccountId, i64); 2]) {
 fn signed(minor: u64) -> i64 {
     i64::try_from(minor).unwrap()
 }
+
+#[test]
+fn a_share_for_a_wrong_partner_on_another_shard_is_refused() {
+    let cluster = Cluster::shared_tenant();
+    // The last three digits are the slot, so the shop is alone on its shard.
+    let [shop, closed, missing, partner] =
+        ["001", "f00", "f01", "f02"].map(|slot| format!("acc_0192000000007000800000005a4e0{slot}"));
+    cluster.json(&format!("account open --currency CNY --id {shop}"));
+    cluster.json(&format!("account open --currency CNY --id {closed}"));
+    cluster.json(&format!("account close {closed}"));
+    cluster.json(&format!("account open --currency CNY --id {partner} --opening 10.00"));
+    let made = cluster.json(&format!("charge create {shop} 10.00 --currency CNY --shared"));
+    let charge = made["charge"].as_str().unwrap();
+    cluster.json(&format!("charge pay {charge} {partner} 10.00 --currency CNY"));
+    let share = |to| format!("charge share {charge} {to}=1.00 --currency CNY --idempotency-key s");
+    for wrong in [&closed, &missing] {
+        let (_, _, said) = cluster.run(&share(wrong));
+        assert!(said.contains("is not an open account"), "{said}");
+    }
+    cluster.json(&share(&partner));
+}

@@ -19,7 +19,7 @@ use bank::{Reconciled, Reconciler};
 /// to suspense. So is any difference between the booked and the listed amount, once (see `paycore repayment suspense`).
 /// For a past day, the file's total is settled once between the bank and the reserve.
 ///
-/// Compares the payments of all tenants, but updates only the repayments of --tenant. Exits with 1 if a difference
+/// Covers --tenant and every tenant that has a name or a key in `paycore directory show`. Exits with 1 if a difference
 /// needs manual review, or a day of the week before was skipped. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
