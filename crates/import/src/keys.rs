@@ -145,6 +145,7 @@ mod tests {
             amount,
             identity: None,
             occurrence: 0,
+            cells: 0,
             plain_identity: None,
             trimmed: None,
             long_numbers: None,

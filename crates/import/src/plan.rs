@@ -1,6 +1,6 @@
 //! The parsed content of a file: its payments, its bad rows and its accounts.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
 use app::context::Aliases;
@@ -26,6 +26,9 @@ const ROWS_MAX: u64 = 20_000_000;
 /// Rows that are compared in memory at once, in about 100 MB. A longer file takes several passes.
 pub(super) const ROWS_PER_PASS: u64 = if cfg!(test) { 128 } else { 800_000 };
 
+/// Copied rows that are reported.
+const COPIES_MAX: usize = 1_000;
+
 /// One reading of a file.
 #[derive(Debug)]
 pub(super) struct Plan {
@@ -36,6 +39,8 @@ pub(super) struct Plan {
     pub(super) skipped_rows: Spool<Entry>,
     /// The rows with their outcomes, once a check has looked those up.
     pub(super) seen: Spool<Seen>,
+    /// The lines that repeat an earlier one in every cell.
+    pub(super) copies: BTreeSet<u64>,
     pub(super) accounts: BTreeMap<AccountId, NamedAccount>,
     /// The sum of the good rows in one period, in minor units.
     pub(super) sum: u128,
@@ -83,6 +88,7 @@ impl Plan {
             bad_rows,
             skipped_rows: Spool::new()?,
             seen: Spool::new()?,
+            copies: BTreeSet::new(),
             accounts: BTreeMap::new(),
             sum: 0,
             detected: String::new(),
@@ -144,6 +150,7 @@ impl Plan {
         let partitioner = RandomState::new();
         for pass in 0..passes {
             let (mut resolved, mut counts) = (Spool::new()?, HashMap::new());
+            let mut texts = HashSet::new();
             for row in self.rows.read()? {
                 let mut row = row?;
                 [row.payer, row.payee] =
@@ -152,6 +159,9 @@ impl Plan {
                 if partitioner.hash_one(content).checked_rem(passes) == Some(pass) {
                     let count = counts.entry(content).or_insert(0_u32);
                     (row.occurrence, *count) = (*count, count.saturating_add(1));
+                    if !texts.insert(row.cells) && self.copies.len() < COPIES_MAX {
+                        self.copies.insert(row.line);
+                    }
                 }
                 resolved.push(&row)?;
             }

@@ -6,6 +6,8 @@
 //! | was rejected, and is retried | with its payee and amount, since the rejection |
 //! | is new, has no identity, and stands beside paid rows | of their batch that has left the file, with its payee or its amount |
 //!
+//! A row that repeats another of its file in every cell may have been pasted twice.
+//!
 //! A likeness proves nothing, so the run stops, and `--allow-repeats` goes on. The rows' outcomes come from the earlier checks.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -80,6 +82,12 @@ impl Import {
     ) -> Result<(), Failure> {
         if self.job.allows_repeats {
             return Ok(());
+        }
+        if !is_unchanged && !self.map.has_identity() {
+            self.stop_at(
+                &Vec::from_iter(run.plan.copies.iter().copied()),
+                "a copy of an earlier row",
+            )?;
         }
         let has_label = matches!(self.job.on_paid, OnPaid::PayAgain(_));
         let rekeyed =

@@ -103,6 +103,7 @@ mod tests {
                 amount: Amount::from_minor(minor).unwrap(),
                 identity: None,
                 occurrence: 0,
+                cells: 0,
                 plain_identity: None,
                 trimmed: None,
                 long_numbers: None,

@@ -1,5 +1,7 @@
 //! Turns one row of the file into one payment.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Annotation, Currency, ValueDate};
 use spreadsheet::{BadRow, ColumnName, Payment, Record, clean, plain};
@@ -46,6 +48,8 @@ pub(super) struct Row {
     pub(super) identity: Option<String>,
     /// How many rows above it have the same payer, payee, amount and value date.
     pub(super) occurrence: u32,
+    /// A hash of all its cells, also of those that the map does not use.
+    pub(super) cells: u64,
     /// The identity in its [`plain`] spelling, if that differs.
     pub(super) plain_identity: Option<String>,
     /// The payer and the identity as a new run reads them, if a name has spaces around it or anything else that only the
@@ -88,6 +92,7 @@ impl Reading {
             amount: payment.amount,
             identity,
             occurrence: 0,
+            cells: BuildHasherDefault::<DefaultHasher>::new().hash_one(&record.cells),
             plain_identity,
             trimmed,
             long_numbers: LongNumbers::of(self, record)?,

@@ -47,6 +47,7 @@ fn quiet() -> Screen {
 struct Fixture {
     home: tempfile::TempDir,
     on_error: OnError,
+    allows_repeats: bool,
 }
 
 impl Fixture {
@@ -54,7 +55,7 @@ impl Fixture {
         let home = tempfile::tempdir().unwrap();
         std::fs::write(home.path().join("map.toml"), map).unwrap();
         std::fs::write(home.path().join("file.csv"), file).unwrap();
-        Self { home, on_error: OnError::Stop }
+        Self { home, on_error: OnError::Stop, allows_repeats: false }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -70,7 +71,7 @@ impl Fixture {
             total: None,
             on_paid: OnPaid::Stop,
             has_new_identity: false,
-            allows_repeats: false,
+            allows_repeats: self.allows_repeats,
             aliases: None,
             on_error: self.on_error,
             report: Some(self.path("report.csv")),
@@ -373,8 +374,8 @@ async fn a_killed_import_is_finished_from_a_sorted_copy() {
     let file = rows().repeat(2);
     let sorted: String = file.split_inclusive('\n').rev().collect();
     let bank = Bank::new(|call| if call < 9 { Mood::Answers } else { Mood::Hangs });
-    let (first, copy) =
-        (Fixture::with(MAP, file.as_bytes()), Fixture::with(MAP, sorted.as_bytes()));
+    let [first, copy] = [&file, &sorted]
+        .map(|rows| Fixture { allows_repeats: true, ..Fixture::with(MAP, rows.as_bytes()) });
     assert!(tokio::time::timeout(Duration::from_secs(60), first.import(&bank)).await.is_err());
     let bank = bank.with_faults(|_| Mood::Answers);
     let stopped = copy.import(&bank).await.unwrap_err();

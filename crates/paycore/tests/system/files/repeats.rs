@@ -20,6 +20,13 @@ impl Workspace {
 }
 
 #[test]
+fn a_line_that_was_pasted_twice_stops_the_run() {
+    let home = Workspace::start();
+    home.rows("1,firm,a,5\n2,firm,a,5\n1,firm,a,5").doubts("", 4);
+    assert_eq!(home.import("--allow-repeats"), [1_500, 0]);
+}
+
+#[test]
 fn a_payment_from_before_the_first_recorded_run_stops_an_equal_row() {
     let home = Workspace::start();
     home.use_existing_accounts();
