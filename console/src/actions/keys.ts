@@ -48,7 +48,16 @@ export const revokeKey = ({ name }: ApiKey) =>
     title: t(`Revoke ${name}`, `吊销 ${name}`),
     hint: t('Every gateway refuses it within two seconds. This cannot be undone.', '所有网关将在两秒内拒绝该密钥，此操作无法撤销。'),
     isPrivileged: true,
-    fields: {},
-    command: (_, key) => commandLine('keys revoke', [name], { 'idempotency-key': key }),
-    run: (_, key) => post(`${nameOf('api-keys', name)}:revoke`, {}, key),
+    fields: {
+      credentials: {
+        label: t('Sessions and merchant keys', '会话和商户密钥'),
+        choices: [
+          ['', t('Choose…', '请选择…')],
+          ['keep', t('Keep them: the key was rotated', '保留：密钥已轮换')],
+          ['end', t('End all that it could reach: the key has leaked', '终止其权限内的全部：密钥已泄露')],
+        ],
+      },
+    },
+    command: ({ credentials }, key) => commandLine('keys revoke', [name], { credentials, 'idempotency-key': key }),
+    run: ({ credentials }, key) => post(`${nameOf('api-keys', name)}:revoke`, credentials ? { credentials } : {}, key),
   });

@@ -31,7 +31,7 @@ test('Keys: sign in, see only the tenant’s data, rotate and revoke', async () 
       const rotate = await operator.fill(operator.button('Rotate', operator.row('shop', 'Never')));
       assert.match((await operator.submitForSecrets()).Secret, /^pk_/);
       await assert.rejects(operator.run(rotate), /NAME_TAKEN/);
-      await operator.act(operator.button('Revoke', operator.row('shop', 'Never').filter({ hasNotText: 'next' })));
+      await operator.act(operator.button('Revoke', operator.row('shop', 'Never').filter({ hasNotText: 'next' })), { credentials: 'keep' });
       await operator.row('keys/shop', 'key:root').first().waitFor();
       await operator.audit('keys');
       await tenant.follow('Red envelopes');
