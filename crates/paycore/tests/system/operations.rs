@@ -196,3 +196,24 @@ fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_l
     load.goes_on();
     judge(load, &cluster);
 }
+
+#[test]
+fn a_change_is_in_the_audit_log_although_its_node_dies() {
+    let mut cluster = Cluster::builder().nodes(3).fast_elections().start();
+    cluster.introduced();
+    let step = consensus::failpoint::Operation::DrainWritten;
+    std::fs::write(cluster.failpoints().join(step.name()), "").unwrap();
+    let mut drain =
+        cluster.command("cluster drain 3 --topology cluster.toml --yes").spawn().unwrap();
+    cluster.end_of(3);
+    drain.kill().unwrap();
+    drain.wait().unwrap();
+    cluster.start_node(3);
+    crate::support::until("the drain is recorded", || {
+        cluster
+            .run("audit log --action membership")
+            .1
+            .contains("drained (outcome unknown)")
+            .then_some(())
+    });
+}
