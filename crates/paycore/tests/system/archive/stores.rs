@@ -32,7 +32,10 @@ fn environment(bucket: &Bucket) -> Vec<(&str, &str)> {
 fn it_takes_an_archive_once_nothing_expires_and_a_check_has_its_own_variables() {
     let bucket = start();
     bucket.state().expiring = Some("");
+    bucket.state().objects.insert("store".to_owned(), "a backup's".into());
     let cluster = with_archive(LOCATION).env(&environment(&bucket)).start();
+    until_status_says(&cluster, "check `archive.location`");
+    bucket.state().objects.clear();
     let history = History::new(&cluster);
     cluster.json("clock advance 1d");
     let before = history.pages(&cluster);

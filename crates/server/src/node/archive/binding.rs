@@ -60,6 +60,8 @@ impl Binding {
         let (record, found) = (self.record().clone(), self.marker()?);
         let location = self.client.location.to_string();
         let is_ours = match (&record, &found) {
+            // A continuous backup has an object of the same name.
+            (_, Some(found)) if !found.starts_with(NO_ID.trim_end()) => false,
             (Some(record), Some(found)) => record.marker == *found || known.is_empty(),
             (None, Some(_)) => true,
             // Until there is history in it, the operator may choose another place.
@@ -126,7 +128,9 @@ impl Binding {
     fn not_ours(&self, has_marker: bool) -> io::Error {
         let location = &self.client.location;
         io::Error::other(if has_marker {
-            format!("{location} is another archive than this cluster's; check `archive.location`")
+            format!(
+                "{location} is another archive than this cluster's, or a backup; check `archive.location`"
+            )
         } else {
             format!("{location} lacks the marker `{MARKER}`; is it mounted, and copied whole?")
         })
