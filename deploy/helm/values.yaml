@@ -59,7 +59,7 @@ storage:
   # Empty for the default class.
   class: ""
   node: 100Gi
-  # Of a node's volume. Empty means ReadWriteOnce, or ReadWriteOncePod under `helm template`, which needs Kubernetes 1.32.
+  # Of a node's volume. Empty means ReadWriteOnce, or ReadWriteOncePod under `helm template` for Kubernetes 1.32 or newer.
   accessMode: ""
   # For single backups, and for the continuous backup's check, which needs twice the data.
   backup: 200Gi

@@ -10,6 +10,19 @@ spec:
   ports:
     - {name: grpc, port: 7100, targetPort: grpc, appProtocol: https}
     - {name: http, port: 7200, targetPort: http, appProtocol: https}
+---
+# Apart from the APIs, so that exposing them does not expose the metrics.
+apiVersion: v1
+kind: Service
+metadata:
+  name: paycore-gateway-admin
+  namespace: paycore
+  labels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: gateway}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: gateway}
+  ports:
     - {name: admin, port: 7400, targetPort: admin}
 ---
 apiVersion: policy/v1

@@ -9,6 +9,18 @@ spec:
   ports:
     - {name: grpc, port: 7100, targetPort: grpc, appProtocol: https}
     - {name: http, port: 7200, targetPort: http, appProtocol: https}
+---
+# Apart from the APIs, so that exposing them does not expose the metrics.
+apiVersion: v1
+kind: Service
+metadata:
+  name: paycore-gateway-admin
+  labels: {{ include "paycore.labels" "gateway" }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ include "paycore.labels" "gateway" }}
+  ports:
     - {name: admin, port: 7400, targetPort: admin}
 ---
 apiVersion: policy/v1

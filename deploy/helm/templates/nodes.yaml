@@ -13,10 +13,11 @@ spec:
     - {name: admin, port: 7400, targetPort: admin}
 {{- /*
 Kubernetes before 1.32 does not apply fsGroup to a ReadWriteOncePod volume, so the node could not write to it. The node locks its
-directory itself. But without a cluster to look at, as in `helm template`, a node may already exist with that mode.
+directory itself. But without a cluster to look at, as in `helm template`, a node may already exist with that mode where it works.
 */}}
 {{- $seesCluster := lookup "apps/v1" "StatefulSet" .Release.Namespace "" | empty | not }}
-{{- $accessMode := .Values.storage.accessMode | default (ternary "ReadWriteOnce" "ReadWriteOncePod" $seesCluster) }}
+{{- $isOld := semverCompare "< 1.32.0-0" .Capabilities.KubeVersion.Version }}
+{{- $accessMode := .Values.storage.accessMode | default (ternary "ReadWriteOnce" "ReadWriteOncePod" (or $seesCluster $isOld)) }}
 {{- $ids := list }}
 {{- range .Values.nodes }}
 {{- $id := int .id }}

@@ -328,6 +328,8 @@ fn kubernetes_uses_existing_commands_and_flags() {
         );
     }
     assert_eq!(object("PodDisruptionBudget", "paycore-gateway")["spec"]["maxUnavailable"], 1);
+    let has_admin = |name| object("Service", name)["spec"]["ports"].to_string().contains("7400");
+    assert_eq!(["paycore-gateway", "paycore-gateway-admin"].map(has_admin), [false, true]);
     let nodes = topology["nodes"].as_array().unwrap();
     let ids: Vec<String> = nodes.iter().map(|node| node["id"].to_string()).collect();
     let [listed, unlisted] = ["paycore-node", "paycore-node-unlisted"]
