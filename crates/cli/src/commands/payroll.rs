@@ -57,7 +57,7 @@ pub struct Args {
     /// Run all checks and show what would be paid, without paying
     #[arg(long)]
     dry_run: bool,
-    /// Pay a row although another batch has paid its account the same amount in the last 5 days
+    /// Pay a row although the payer has paid its account the same amount in the last 5 days
     #[arg(long)]
     allow_repeats: bool,
     #[command(flatten)]
@@ -180,7 +180,7 @@ impl Batch<'_> {
             self.file.titles_checked.clone().map_err(wrong_file)?;
         }
         self.claim_name(&history, is_begun).await?;
-        self.check_other_batches(&history, &plan).await?;
+        self.check_recent_payments(&history, &plan, &journal).await?;
 
         let mut results = Vec::new();
         if !self.args.dry_run {

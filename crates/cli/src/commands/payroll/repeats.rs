@@ -1,6 +1,6 @@
-//! Catches rows that were paid under another batch name, which gives each a new key.
+//! Catches rows that were paid under another key: in another batch, by a program, or by hand.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use app::exit::Failure;
 use app::output::time;
@@ -8,6 +8,7 @@ use import::history::{ClusterHistory, History, Outcome, Period};
 use spreadsheet::shown;
 
 use super::Batch;
+use super::journal::Journal;
 use super::plan::Plan;
 use crate::commands::views::units;
 
@@ -18,10 +19,11 @@ const RECENT_MS: u64 = 5 * 24 * 60 * 60 * 1_000;
 const POSTINGS_MAX: usize = 100_000;
 
 impl Batch<'_> {
-    pub(super) async fn check_other_batches(
+    pub(super) async fn check_recent_payments(
         &self,
         history: &ClusterHistory<'_>,
         plan: &Plan<'_>,
+        journal: &Journal,
     ) -> Result<(), Failure> {
         if self.args.allow_repeats || plan.new_rows.is_empty() {
             return Ok(());
@@ -29,23 +31,34 @@ impl Batch<'_> {
         let since = Some(history.0.clock().await?.time.minus_ms(RECENT_MS));
         let recent =
             history.debits(self.payer, Period { since, until: None }, POSTINGS_MAX).await?;
-        let others =
-            recent.debits.iter().filter(|it| !it.batch.is_empty() && it.batch != self.args.batch);
-        let others: BTreeMap<_, _> = others.map(|it| ((it.payee, it.minor), it)).collect();
+        // The plan has dealt with the payments that are known to be this batch's.
+        let paid = plan.steps.iter().filter(|step| step.outcome != Outcome::Unused);
+        let own = paid.map(|step| step.row).chain(&journal.rows);
+        let own: BTreeSet<_> = own.map(|row| (row.account, row.amount.minor())).collect();
+        let others = recent.debits.iter().map(|it| ((it.payee, it.minor), it));
+        let others: BTreeMap<_, _> = others
+            .filter(|(content, it)| {
+                !(own.contains(content) && ["", &self.args.batch].contains(&it.batch.as_str()))
+            })
+            .collect();
         let mut alike = plan.steps.iter().zip(&self.file.rows).filter_map(|(step, row)| {
             let debit = others.get(&(step.row.account, step.row.amount.minor()))?;
             (step.outcome == Outcome::Unused).then_some((row, *debit))
         });
         let Some((row, debit)) = alike.next() else { return Ok(()) };
-        let (other, more) = (shown(&debit.batch), alike.count());
+        let batch = match debit.batch.as_str() {
+            "" => "another transfer".to_owned(),
+            name => format!("batch `{}`", shown(name)),
+        };
         let message = format!(
-            "batch `{other}` paid {} to this account at {}, and {more} more rows look paid; nothing was paid now",
+            "{batch} paid {} to this account at {}, and {} more rows look paid; nothing was paid now",
             self.amount(units(row.amount)),
-            time(debit.at)
+            time(debit.at),
+            alike.count()
         );
-        let failure = Failure::usage(message).with_hint(format!(
-            "to finish that payroll, use --batch {other}; if these are new payments, use --allow-repeats"
-        ));
+        let failure = Failure::usage(message).with_hint(
+            "to finish an earlier payroll, use its --batch and its ids; if these are new payments, use --allow-repeats",
+        );
         Err(self.file.locate(row.number, &self.file.columns[1], failure))
     }
 }

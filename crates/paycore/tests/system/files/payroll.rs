@@ -120,5 +120,7 @@ fn another_batch_name_does_not_pay_a_row_again() {
     let cause = ["row 3", "batch `march` paid ¥20.00", "--allow-repeats"];
     home.fails(&renamed("7,acc_c,5\n8,acc_b,20", 25), 64, &cause);
     home.json(&renamed("7,acc_c,5\n8,acc_b,21", 26));
-    assert_eq!(home.balances(), [3_000, 4_100, 500]);
+    home.json("transfer acc_firm acc_c 9 --currency CNY");
+    home.fails(&renamed("9,acc_c,9", 9).replace("2027-03", "bonus"), 64, &["another transfer"]);
+    assert_eq!(home.balances(), [3_000, 4_100, 1_400]);
 }
