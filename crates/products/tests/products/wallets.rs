@@ -584,7 +584,8 @@ fn a_reset_of_the_password_ends_and_reports_the_cards_schedules() {
         (LEVEL_MAX, None, WRONG, 2),
     ] {
         let mut scene = Scene::new(level, Layout::SameShard, 1);
-        op::customer(&mut scene, scene.payer);
+        let payer = scene.payer;
+        op::customer(&mut scene, payer);
         scene.act(&autopay()).unwrap();
         scene.act(&Action::Card(CardAction::SetPlan(plan.clone()))).unwrap();
         scene.act(&Action::Password { old: None, new: Some(RIGHT) }).unwrap();
@@ -673,7 +674,8 @@ fn a_bill_is_not_repaid_while_another_repayment_of_its_card_is_under_way() {
     };
     for (level, second) in [(LEVEL_5, Ok(())), (LEVEL_MAX, Err(Rejection::RepaymentInProgress))] {
         let mut scene = Scene::new(level, Layout::SameShard, 1);
-        op::customer(&mut scene, scene.payer);
+        let payer = scene.payer;
+        op::customer(&mut scene, payer);
         scene.act(&repay(1, Portion::Free)).unwrap();
         scene.restart();
         assert_eq!(scene.act(&repay(1, Portion::Full)), second);
@@ -689,7 +691,8 @@ fn a_bill_is_not_repaid_while_another_repayment_of_its_card_is_under_way() {
 fn autopay_of_the_bill_waits_for_a_repayment_that_is_under_way() {
     for (level, repaid) in [(LEVEL_5, 2 * UNITS), (LEVEL_MAX, UNITS)] {
         let mut scene = Scene::new(level, Layout::SameShard, 1);
-        op::customer(&mut scene, scene.payer);
+        let payer = scene.payer;
+        op::customer(&mut scene, payer);
         let (card, amount) = (CardId(1), minor(UNITS));
         let schedule = Schedule { day: 1, minute: 9 * 60, part: Part::Full, or_card: None };
         scene.act(&Action::Autopay(card, Some(schedule))).unwrap();

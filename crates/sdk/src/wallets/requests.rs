@@ -48,9 +48,12 @@ impl AttestedMethod {
 }
 
 /// One payment to authorize.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 #[must_use]
 pub struct AuthorizedPayment(v1::AuthorizedPayment);
+
+// The message has no floats, but prost derives no `Eq` for one with a list of messages.
+impl Eq for AuthorizedPayment {}
 
 impl AuthorizedPayment {
     /// Money to an account, a charge, a card or a scanned code.
