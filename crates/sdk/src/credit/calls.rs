@@ -67,7 +67,7 @@ impl Client {
             Call::of(&batch(places.iter().filter_map(|place| requests.get(*place))))
         };
         if let Err(refusals) = self.unanswered.check(&requests) {
-            return refusals;
+            return refusals.into_iter().map(Err).collect();
         }
         let mut watch = self.unanswered.watch(requests);
         let results = self.write_each(requests.len(), part, |answer| answer.outcomes).await;
