@@ -156,19 +156,7 @@ impl Command {
         match self {
             Self::SetLimit { .. } => Feature::Overdrafts.level(),
             Self::PayIncome { .. } => Feature::IncomePayouts.level(),
-            Self::Direct { name, .. } if name.is_treasury() => Feature::Overdrafts.level(),
-            Self::Direct { name: Name::Setting(_, setting), .. } => setting.feature().level(),
-            Self::Direct { name: Name::EarlierTenant(_), .. } => Feature::TenantSettings.level(),
-            Self::Direct { name: Name::SupportUrl(_), .. } => Feature::SupportUrls.level(),
-            Self::Direct { name: Name::ErasedAliases(_), .. }
-            | Self::Direct { record: Record::DeletedAlias(_), .. } => Feature::Erasure.level(),
-            Self::Direct { name: Name::Biller(..), .. } => Feature::HouseholdBills.level(),
-            Self::Direct { name: Name::KeptMethods(_), .. } => Feature::EnabledMethods.level(),
-            Self::Direct { name: Name::CredentialCutOff(_), .. }
-            | Self::Direct { record: Record::Leaked, .. } => Feature::LeakedKeys.level(),
-            Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
-            Self::Direct { name: Name::LendingCap(..), .. }
-            | Self::Direct { name: Name::LendingUsed(..), .. } => Feature::LendingCaps.level(),
+            Self::Direct { name, record, .. } => level_of_change(name, record),
             Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
             Self::Open { currency, .. }
             | Self::Transfer { currency, .. }
@@ -190,19 +178,11 @@ impl Command {
             Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => {
                 Feature::OperatorWrites.level()
             }
-            Self::Direct { name: Name::ClosedThrough(_), .. }
-            | Self::Direct { record: Record::Date(_), .. } => Feature::ValueDates.level(),
             Self::Transaction { action, .. } => action.feature().level(),
             Self::OperatorFreeze { .. } => Feature::OperatorFreezes.level(),
             Self::Backfill { .. } => Feature::Journals.level(),
             Self::Audit { .. } => Feature::AuditLog.level(),
-            Self::Direct { name: Name::ProtectedByDefault(_), .. }
-            | Self::Direct { record: Record::Switch(_), .. } => Feature::ProtectedWallets.level(),
             Self::SetMetadata { .. } => Feature::Attachments.level(),
-            Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
-            | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => {
-                Feature::TenantIsolation.level()
-            }
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }
@@ -216,7 +196,6 @@ impl Command {
             | Self::ForgetKeys { .. }
             | Self::Deliver { .. }
             | Self::Cut { .. }
-            | Self::Direct { .. }
             | Self::Report { .. }
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
@@ -226,4 +205,26 @@ impl Command {
             Self::Extend { .. } => Feature::NextRelease.level(),
         }
     }
+}
+
+/// The first arm that fits decides.
+const fn level_of_change(name: &Name, record: &Record) -> u32 {
+    let feature = match (name, record) {
+        (Name::CredentialCutOff(_), _) | (_, Record::Leaked) => Feature::LeakedKeys,
+        _ if name.is_treasury() => Feature::Overdrafts,
+        (Name::Setting(_, setting), _) => setting.feature(),
+        (Name::EarlierTenant(_), _) => Feature::TenantSettings,
+        (Name::SupportUrl(_), _) => Feature::SupportUrls,
+        (Name::ErasedAliases(_), _) | (_, Record::DeletedAlias(_)) => Feature::Erasure,
+        (Name::Biller(..), _) => Feature::HouseholdBills,
+        (Name::KeptMethods(_), _) => Feature::EnabledMethods,
+        (Name::EnvelopesMoved, _) => Feature::LocalEnvelopes,
+        (Name::LendingCap(..) | Name::LendingUsed(..), _) => Feature::LendingCaps,
+        (Name::ClosedThrough(_), _) | (_, Record::Date(_)) => Feature::ValueDates,
+        (Name::ProtectedByDefault(_), _) | (_, Record::Switch(_)) => Feature::ProtectedWallets,
+        (Name::AllTenants | Name::TenantPair(..), _)
+        | (_, Record::Allowed | Record::AllowedUntil(_)) => Feature::TenantIsolation,
+        _ => return LEVEL_FIRST,
+    };
+    feature.level()
 }
