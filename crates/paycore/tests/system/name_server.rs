@@ -105,7 +105,9 @@ fn start(shell: &Shell, gateway: &str) -> [Process; 3] {
 }
 
 fn await_service(shell: &Shell) {
-    until("an account opens", || (shell.run("account open --currency CNY").0 == 0).then_some(()));
+    until("an account opens", || {
+        (shell.run("account open --currency CNY --idempotency-key first").0 == 0).then_some(())
+    });
 }
 
 fn stop(server: &mut Process) {
