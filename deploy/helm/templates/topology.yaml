@@ -7,8 +7,8 @@
 {{- $replicas := min (fromToml .Values.topology | dig "replicas" 3 | int) (len .Values.nodes) }}
 {{- $counts := dict }}
 {{- $usable := 0 }}
-{{- range .Values.nodes }}
-{{- $zone := .zone | default (printf "node %d" (int .id)) }}
+{{- range $place, $node := .Values.nodes }}
+{{- $zone := $node.zone | default (printf "node %d" $place) }}
 {{- $_ := set $counts $zone (add1 (get $counts $zone | default 0)) }}
 {{- if le (get $counts $zone) (max (div $replicas 2) 1) }}{{ $usable = add1 $usable }}{{ end }}
 {{- end }}
