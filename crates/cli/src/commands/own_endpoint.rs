@@ -9,7 +9,7 @@ use app::outbound::is_loopback;
 /// Refuses an endpoint that is not the context's, if a leftover variable may have set it, or if the context's key would reach a stranger.
 pub(super) fn check_endpoint(invocation: &Invocation, context: &Aliases) -> Result<(), Failure> {
     let (client, kept) = (&invocation.settings.client, context.settings());
-    let kept = |name| kept.iter().find(|(it, _)| *it == name).map(|(_, value)| value.as_str());
+    let kept = |name| kept.iter().find(|(it, _)| *it == name).and_then(|(_, value)| value.as_str());
     let Some(own) = kept("client.endpoint") else { return Ok(()) };
     let is_listed =
         |url: &str| urls_of(own).any(|it| it.trim_end_matches('/') == url.trim_end_matches('/'));
