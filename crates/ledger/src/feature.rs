@@ -356,7 +356,7 @@ features! {
         ExclusiveRepayments,
         /// Credit can pay an ordinary account that has a password, a handle or a checked face.
         PersonalAccounts,
-        /// The operator's reset of a password leaves the cards' autopays and plans.
+        /// The operator's reset of a password leaves the cards' autopays, plans and shared reminders.
         ResetSchedules,
         /// An authorization of an envelope names no receivers, and pays any.
         AuthorizedReceivers,

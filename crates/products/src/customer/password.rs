@@ -154,6 +154,7 @@ pub(super) fn change(
     let mut effects = body.revoke_all_and_report(present);
     if is_reset && present.has(Feature::ResetSchedules) {
         effects.extend(body.end_schedules());
+        body.stop_sharing_reminders();
     }
     body.end_verification();
     let changed = EventKind::PasswordChanged.to(body.account);

@@ -588,8 +588,10 @@ fn a_reset_of_the_password_ends_and_reports_the_cards_schedules() {
         op::customer(&mut scene, payer);
         scene.act(&autopay()).unwrap();
         scene.act(&Action::Card(CardAction::SetPlan(plan.clone()))).unwrap();
+        scene.act(&Action::Card(CardAction::ShareReminder(CardId(2), vec![person(2)]))).unwrap();
         scene.act(&Action::Password { old: None, new: Some(RIGHT) }).unwrap();
         scene.act(&Action::Password { old, new: Some(new) }).unwrap();
+        assert_eq!(scene.body().shared_with(CardId(2)).count(), usize::from(ended == 0));
 
         let ledger = &scene.groups[0].ledger;
         let left = scene.body().scheduled(ledger.directory(), CNY, ledger.now()).len();

@@ -37,6 +37,10 @@ impl Body {
         Ok(())
     }
 
+    pub(in crate::customer) fn stop_sharing_reminders(&mut self) {
+        self.card_state.shared.clear();
+    }
+
     /// The step that sends a reminder, if there is one, and its copies.
     pub(in crate::customer) fn reminder_step(&self, reminder: Option<Report>) -> Step {
         let event = reminder.as_ref().and_then(|report| EventKind::read(&report.what));
