@@ -18,6 +18,8 @@ pub(crate) struct Balances {
     /// The combined balance of all other customer accounts, by currency. `None` for a currency
     /// whose accounts may go below zero, where the sum gives no bound.
     others: BTreeMap<String, Option<i128>>,
+    /// The customer accounts whose opening balance had no such bound.
+    unchecked: u64,
 }
 
 impl Balances {
@@ -28,7 +30,11 @@ impl Balances {
             let bound = others.entry(line.currency.clone()).or_insert(Some(line.balance.0));
             *bound = bound.filter(|_| !has_limit(line));
         }
-        Ok(Self { totals: trial_balance(opening)?, customers: HashMap::new(), others })
+        Ok(Self { totals: trial_balance(opening)?, others, ..Self::default() })
+    }
+
+    pub(crate) const fn unchecked(&self) -> u64 {
+        self.unchecked
     }
 
     /// Compares a later trial balance with the result of the postings so far.
@@ -72,6 +78,7 @@ impl Balances {
     /// A customer's first posting implies an opening balance, which must be part of the opening total.
     fn open_customer(&mut self, currency: &str, id: AccountId, had: i128) -> Result<(), String> {
         let Some(others) = self.others.entry(currency.to_owned()).or_insert(Some(0)) else {
+            self.unchecked = self.unchecked.saturating_add(1);
             return Ok(());
         };
         if !(0..=*others).contains(&had) {
@@ -124,4 +131,19 @@ fn add(one: i128, other: i128) -> Result<i128, &'static str> {
 
 fn signed(amount: i128, is_positive: bool) -> Result<i128, &'static str> {
     if is_positive { Ok(amount) } else { amount.checked_neg().ok_or(OUT_OF_RANGE) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_opening_balance_without_a_bound_is_counted() {
+        let others = BTreeMap::from([("CNY".to_owned(), None), ("USD".to_owned(), Some(5))]);
+        let mut balances = Balances { others, ..Balances::default() };
+        balances.open_customer("USD", AccountId::from_u128(1), 5).unwrap();
+        assert_eq!(balances.unchecked(), 0);
+        balances.open_customer("CNY", AccountId::from_u128(2), 5).unwrap();
+        assert_eq!(balances.unchecked(), 1);
+    }
 }

@@ -44,6 +44,8 @@ pub struct ShardSummary {
     pub last: Option<(BusinessDate, Hash)>,
     /// The last day with a trusted hash. That hash vouches for the days before it too.
     pub trusted_through: Option<BusinessDate>,
+    /// Accounts whose opening balance no sum bounds, because some in their currency may be below zero.
+    pub unchecked_openings: u64,
 }
 
 /// Verifies one export. Its memory grows only with the accounts that one shard's journals name.
@@ -238,6 +240,7 @@ impl Verifier {
             self.trusted.retain(|trusted| *trusted != hash);
             self.current.trusted_through = Some(day.opening.date);
         }
+        self.current.unchecked_openings = self.balances.unchecked();
         self.current.last = Some((day.opening.date, hash));
         self.current.days = self.current.days.saturating_add(1);
         self.day = None;

@@ -100,11 +100,13 @@ struct Shard {
     last_date: Option<BusinessDate>,
     hash: Option<String>,
     trusted_through: Option<BusinessDate>,
+    unchecked_openings: u64,
 }
 
 impl Shard {
     fn new((shard, summary): (usize, &ShardSummary)) -> Self {
-        let ShardSummary { days, journals, audit_records, first, last, trusted_through } = *summary;
+        let ShardSummary { days, journals, audit_records, first, last, trusted_through, .. } =
+            *summary;
         let [(first_date, previous_hash), (last_date, hash)] =
             [first, last].map(|day| day.map(|(date, hash)| (date, hash.to_string())).unzip());
         Self {
@@ -117,6 +119,7 @@ impl Shard {
             last_date,
             hash,
             trusted_through,
+            unchecked_openings: summary.unchecked_openings,
         }
     }
 
@@ -145,6 +148,12 @@ impl Show for Report {
         for shard in &self.shards {
             let name = group_name(shard.shard, self.shards.len());
             text.push_str(&format!("\n  {name}: {}", shard.text()));
+            if shard.unchecked_openings > 0 {
+                text.push_str(&format!(
+                    "\n    not checked: the opening balances of {} accounts, whose currency has overdraft or external accounts",
+                    shard.unchecked_openings
+                ));
+            }
         }
         text.extend(self.gaps.iter().map(|gap| format!("\n  gap: {gap}")));
         text
