@@ -2,7 +2,7 @@
 
 use ledger::{DayOffset, ValueDate, ValueDateError};
 use serde::Deserialize;
-use spreadsheet::{BadRow, ColumnName, Record, fold, shown};
+use spreadsheet::{BadRow, ColumnName, Record, fold, plain, shown};
 
 const MONTHS: [&str; 12] = [
     "january",
@@ -129,6 +129,57 @@ fn read(cell: &str, order: Option<DateOrder>) -> Result<ValueDate, &'static str>
     })
 }
 
+/// A cell's [`plain`] spelling, in which a date is written as `2026-03-01`. Bookmarks derive from it.
+pub(super) fn plain_date(cell: &str, order: DateOrder) -> String {
+    let Some(date) = whole_date(cell, order) else { return plain(cell) };
+    let folded = fold(cell);
+    let words = words(&folded);
+    let date_words = if words.first().is_some_and(|word| word.len() == 8) { 1 } else { 3 };
+    let half = words.iter().find(|word| ["am", "pm"].contains(*word)).copied();
+    let time = words.iter().skip(date_words).filter(|word| !["t", "am", "pm"].contains(*word));
+    let mut time: Vec<String> = time.map(|word| plain(word)).collect();
+    if let Some(half) = half
+        && let Some(first) = time.first_mut()
+        && let Ok(hour) = first.parse::<u8>()
+    {
+        *first = (hour % 12).saturating_add(if half == "pm" { 12 } else { 0 }).to_string();
+    }
+    // Spreadsheets add and drop zero seconds, and midnight.
+    while time.last().is_some_and(|part| part == "0") {
+        time.pop();
+    }
+    time.insert(0, wire::convert::value_date_text(Some(date)));
+    time.join(" ")
+}
+
+/// The date that a cell's form would write with day and month exchanged, if the cell can be read in both orders. Otherwise the
+/// cell. `pads_second` is for the form `1/03/2026`.
+pub(super) fn exchanged(cell: &str, pads_second: bool) -> String {
+    let orders = [DateOrder::DayFirst, DateOrder::MonthFirst];
+    let [Some(one), Some(other)] = orders.map(|order| whole_date(cell, order)) else {
+        return cell.to_owned();
+    };
+    let exchange = || {
+        let is_digit = |c: char| c.is_ascii_digit();
+        let (first, rest) = cell.split_at_checked(cell.find(|c: char| !is_digit(c))?)?;
+        let (separator, rest) = rest.split_at_checked(rest.find(is_digit)?)?;
+        let (second, rest) = rest.split_at_checked(rest.find(|c: char| !is_digit(c))?)?;
+        Some(if pads_second && second.len() == 2 && !first.starts_with('0') {
+            format!("{}{separator}{first:0>2}{rest}", second.trim_start_matches('0'))
+        } else {
+            format!("{second}{separator}{first}{rest}")
+        })
+    };
+    exchange().filter(|_| one != other).unwrap_or_else(|| cell.to_owned())
+}
+
+/// The date of a cell that has nothing else but a time. [`words`] would drop other scripts' letters.
+pub(super) fn whole_date(cell: &str, order: DateOrder) -> Option<ValueDate> {
+    let is_date_like = cell.len() >= 8
+        && cell.chars().all(|c| c.is_ascii() || c.is_whitespace() || "年月日".contains(c));
+    if is_date_like { read(cell, Some(order)).ok() } else { None }
+}
+
 /// Runs of digits and runs of letters, without the endings of ordinal numbers.
 fn words(cell: &str) -> Vec<&str> {
     let runs = cell.as_bytes().chunk_by(|one, next| {
@@ -177,6 +228,18 @@ mod tests {
             assert!(check(time).unwrap_err().contains("another day"), "{time}");
         }
         assert!(check(" 09:00 CST").unwrap_err().contains("unclear"));
+    }
+
+    #[test]
+    fn a_date_in_an_identity_keeps_its_time() {
+        let spelled = |cell: &str| plain_date(cell, DateOrder::MonthFirst);
+        assert_eq!(spelled("2026-03-01 00:00:00"), "2026-03-01");
+        assert_eq!(spelled("3/1/2026 9:30 PM"), spelled("2026-03-01T21:30:00"));
+        assert_ne!(spelled("2026-03-01 09:30"), spelled("2026-03-01 21:30"));
+        assert_ne!(spelled("张2026-03-01"), spelled("李2026-03-01"));
+        assert_eq!(exchanged("10/01/2026", false), "01/10/2026");
+        assert_eq!(exchanged("10/01/2026", true), "1/10/2026");
+        assert_eq!(exchanged("2026/3/1", false), "2026/3/1");
     }
 
     #[test]

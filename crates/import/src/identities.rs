@@ -33,11 +33,10 @@ impl Import {
             for row in plan.rows.read()? {
                 let row = row?;
                 let Some(identity) = &row.identity else { return Ok(()) };
-                let plain = row
-                    .plain_identity
-                    .as_ref()
-                    .filter(|_| !self.map.exact_names)
-                    .unwrap_or(identity);
+                // A date that can be read in both orders is compared as it is written.
+                let dated = row.dated.plain.first().filter(|_| row.dated.plain.len() == 1);
+                let plain = dated.or(row.plain_identity.as_ref());
+                let plain = plain.filter(|_| !self.map.exact_names).unwrap_or(identity);
                 let hash = hashers.each_ref().map(|hasher| hasher.hash_one((row.payer, plain)));
                 if hash[0].checked_rem(passes) != Some(pass) {
                     continue;
@@ -49,7 +48,9 @@ impl Import {
                     let mut remedy =
                         "remove one of the rows, or give each its own identity".to_owned();
                     if other != spelling {
-                        cause.push_str(", apart from case, width or leading zeros");
+                        cause.push_str(
+                            ", apart from case, width or leading zeros, or the form of a date",
+                        );
                         remedy = format!("{remedy}; {OVERRIDE}");
                     }
                     return Err(self.source.error_at(row.line, cause, remedy));

@@ -147,6 +147,7 @@ mod tests {
             occurrence: 0,
             cells: 0,
             plain_identity: None,
+            dated: crate::row::DatedIdentity::default(),
             trimmed: None,
             long_numbers: None,
             value_date: None,

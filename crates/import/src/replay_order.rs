@@ -105,6 +105,7 @@ mod tests {
                 occurrence: 0,
                 cells: 0,
                 plain_identity: None,
+                dated: crate::row::DatedIdentity::default(),
                 trimmed: None,
                 long_numbers: None,
                 value_date: Some(ValueDate::from_days(day)),

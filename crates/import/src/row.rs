@@ -7,7 +7,7 @@ use ledger::{AccountId, Amount, Annotation, Currency, ValueDate};
 use spreadsheet::{BadRow, ColumnName, Payment, Record, clean, plain};
 
 use super::annotation::AnnotationColumns;
-use super::dates::DateColumn;
+use super::dates::{DateColumn, DateOrder, exchanged, plain_date, whole_date};
 use super::map::Opening;
 use super::rounding::LongNumbers;
 use super::template::{Spell, Template, account_id};
@@ -52,6 +52,7 @@ pub(super) struct Row {
     pub(super) cells: u64,
     /// The identity in its [`plain`] spelling, if that differs.
     pub(super) plain_identity: Option<String>,
+    pub(super) dated: DatedIdentity,
     /// The payer and the identity as a new run reads them, if a name has spaces around it or anything else that only the
     /// released rules keep.
     pub(super) trimmed: Option<(AccountId, Option<String>)>,
@@ -60,6 +61,15 @@ pub(super) struct Row {
     /// Whether it is sent only when all rows before it are settled.
     pub(super) waits: bool,
     pub(super) annotation: Annotation,
+}
+
+/// The other spellings of an identity that contains a date.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct DatedIdentity {
+    /// With plain dates, for each order of day and month that gives a new spelling.
+    pub(super) plain: Vec<String>,
+    /// With day and month exchanged. These share a plain spelling with the row, but are other days.
+    pub(super) twins: Vec<String>,
 }
 
 impl Reading {
@@ -94,11 +104,42 @@ impl Reading {
             occurrence: 0,
             cells: BuildHasherDefault::<DefaultHasher>::new().hash_one(&record.cells),
             plain_identity,
+            dated: self.dated_identity(record)?,
             trimmed,
             long_numbers: LongNumbers::of(self, record)?,
             value_date: self.dates.as_ref().map(|dates| dates.read(record)).transpose()?,
             waits: false,
             annotation: Annotation::default(),
+        })
+    }
+
+    fn dated_identity(&self, record: &Record) -> Result<DatedIdentity, BadRow> {
+        let Some(identity) = &self.identity else { return Ok(DatedIdentity::default()) };
+        let is_date = |cell: &str| {
+            whole_date(cell, DateOrder::DayFirst).is_some()
+                || whole_date(cell, DateOrder::MonthFirst).is_some()
+        };
+        if !identity.columns().flat_map(|column| record.text(column)).any(is_date) {
+            return Ok(DatedIdentity::default());
+        }
+        let others = |own: Spell, one: Spell, other: Spell| {
+            let own = identity.fill(record, own)?;
+            let mut texts = vec![identity.fill(record, one)?, identity.fill(record, other)?];
+            texts.dedup();
+            texts.retain(|text| *text != own);
+            Ok::<_, BadRow>(texts)
+        };
+        Ok(DatedIdentity {
+            plain: others(
+                plain,
+                |cell| plain_date(cell, DateOrder::DayFirst),
+                |cell| plain_date(cell, DateOrder::MonthFirst),
+            )?,
+            twins: others(
+                str::to_owned,
+                |cell| exchanged(cell, false),
+                |cell| exchanged(cell, true),
+            )?,
         })
     }
 

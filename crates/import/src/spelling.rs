@@ -96,29 +96,34 @@ impl Import {
                 &format!("`{}` in an earlier import", shown(earlier)),
             )
         };
-        if let Some(plain) = &row.plain_identity {
-            let key = keys.payment(
-                Scheme::Content,
-                &Row { identity: Some(plain.clone()), ..row.clone() },
-                1,
-            );
-            if matches!(last_outcome(history, payer, key).await?, Outcome::Paid(..)) {
+        let key_of = |identity: &str| {
+            let row = Row { identity: Some(identity.to_owned()), ..row.clone() };
+            keys.payment(Scheme::Content, &row, 1)
+        };
+        for plain in other_spellings(row) {
+            if matches!(last_outcome(history, payer, key_of(plain)).await?, Outcome::Paid(..)) {
                 return Err(respelled(plain));
             }
         }
-        if has_bookmarks
-            && let Some(bookmark) = history.bookmark(&identity_bookmark(keys, row)).await?
-            && let Some((key, earlier)) = bookmark.content.split_once(' ')
-            && key != keys.payment(Scheme::Content, row, 1)
-        {
-            return Err(respelled(earlier));
+        if !has_bookmarks {
+            return Ok(());
+        }
+        let own = row.plain_identity.is_none().then_some(identity.as_str());
+        for plain in own.into_iter().chain(other_spellings(row)) {
+            if let Some(bookmark) = history.bookmark(&identity_bookmark(keys, row, plain)).await?
+                && let Some((key, earlier)) = bookmark.content.split_once(' ')
+                && key != key_of(identity)
+                && row.dated.twins.iter().all(|twin| key != key_of(twin))
+            {
+                return Err(respelled(earlier));
+            }
         }
         Ok(())
     }
 
     pub(super) fn respelled(&self, row: u64, name: &str, other: &str) -> Failure {
         let cause = format!(
-            "`{}` differs only in case, width, spaces or leading zeros from {other}; nothing was paid",
+            "`{}` differs only in case, width, spaces, leading zeros or the form of a date from {other}; nothing was paid",
             shown(name)
         );
         self.source.error_at(
@@ -140,21 +145,29 @@ pub(super) async fn record(history: &impl History, run: &mut Admitted) -> Result
     if !written.await?.is_empty() {
         history.write(&keys.bookmark("spelling", "accounts"), "").await?;
     }
-    let mut rows =
-        plan.rows.read()?.filter(|row| !row.as_ref().is_ok_and(|row| row.plain_identity.is_none()));
+    let is_plain = |row: &Row| other_spellings(row).next().is_none();
+    let mut rows = plan.rows.read()?.filter(|row| !row.as_ref().is_ok_and(is_plain));
     while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
         history.write(&keys.bookmark("spelling", "identities"), "").await?;
         all(chunk.iter().map(async |row| {
             let key = keys.payment(Scheme::Content, row, 1);
-            history.write(&identity_bookmark(keys, row), &format!("{key} row {}", row.line)).await
+            let content = format!("{key} row {}", row.line);
+            for plain in other_spellings(row) {
+                history.write(&identity_bookmark(keys, row, plain), &content).await?;
+            }
+            Ok::<_, Failure>(())
         }))
         .await?;
     }
     Ok(())
 }
 
-fn identity_bookmark(keys: &Keys, row: &Row) -> String {
-    let plain = row.plain_identity.as_deref().or(row.identity.as_deref()).unwrap_or_default();
+/// The plain spellings of a row's identity that differ from it.
+fn other_spellings(row: &Row) -> impl Iterator<Item = &str> {
+    row.plain_identity.iter().chain(&row.dated.plain).map(String::as_str)
+}
+
+fn identity_bookmark(keys: &Keys, row: &Row, plain: &str) -> String {
     keys.bookmark("identity", &format!("{} {plain}", row.payer))
 }
 

@@ -15,6 +15,7 @@ mod bad_rows;
 mod bank;
 mod berka;
 mod encodings;
+mod repeats;
 
 use bank::{Bank, Mood};
 
