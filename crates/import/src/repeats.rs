@@ -236,22 +236,7 @@ impl<H: History> Comparison<'_, H> {
         }
         let payers: Vec<_> =
             self.accounts.values().copied().filter(|id| named.remove(id)).collect();
-        let (history, mut count) = (self.history, 0_usize);
-        let mut found: HashMap<Content, Vec<Debit>> = HashMap::new();
-        for payers in payers.chunks(PAYERS_AT_ONCE) {
-            let pages = all(payers.iter().map(|it| history.debits(*it, period, PAGE_POSTINGS)));
-            for (&payer, mut statement) in payers.iter().zip(pages.await?) {
-                if !statement.is_whole {
-                    statement = history.debits(payer, period, COMPARED_MAX).await?;
-                }
-                count = count.saturating_add(statement.debits.len());
-                check_count(if statement.is_whole { count } else { usize::MAX })?;
-                for debit in statement.debits {
-                    found.entry((payer, debit.payee, debit.minor)).or_default().push(debit);
-                }
-            }
-        }
-        Ok(found)
+        debits_of(self.history, &payers, period).await
     }
 
     fn lines(&mut self, is_in_doubt: impl Fn(&Seen) -> bool) -> Result<Vec<u64>, Failure> {
@@ -262,6 +247,30 @@ impl<H: History> Comparison<'_, H> {
         }
         Ok(lines)
     }
+}
+
+/// All debits of the payers in a period, newest first. Fails if there are too many to compare.
+pub(super) async fn debits_of(
+    history: &impl History,
+    payers: &[AccountId],
+    period: Period,
+) -> Result<HashMap<Content, Vec<Debit>>, Failure> {
+    let mut count = 0_usize;
+    let mut found: HashMap<Content, Vec<Debit>> = HashMap::new();
+    for payers in payers.chunks(PAYERS_AT_ONCE) {
+        let pages = all(payers.iter().map(|it| history.debits(*it, period, PAGE_POSTINGS)));
+        for (&payer, mut statement) in payers.iter().zip(pages.await?) {
+            if !statement.is_whole {
+                statement = history.debits(payer, period, COMPARED_MAX).await?;
+            }
+            count = count.saturating_add(statement.debits.len());
+            check_count(if statement.is_whole { count } else { usize::MAX })?;
+            for debit in statement.debits {
+                found.entry((payer, debit.payee, debit.minor)).or_default().push(debit);
+            }
+        }
+    }
+    Ok(found)
 }
 
 fn check_count(count: usize) -> Result<(), Failure> {

@@ -7,11 +7,9 @@ use app::exit::Failure;
 
 use super::job::{Import, OnPaid};
 use super::keys::Scheme;
+use super::repeats::debits_of;
 use super::resume::{Admitted, is_used};
-use crate::history::{History, PAGE_POSTINGS, Period, all};
-
-/// Maximum payers whose statements are read, one page each.
-const PAYERS_MAX: usize = 64;
+use crate::history::{History, Period, all};
 
 impl Import {
     pub(super) async fn check_unrecorded(
@@ -28,18 +26,24 @@ impl Import {
         if until.is_some() && keys.has_identity {
             return Ok(());
         }
-        let (mut payers, mut debits, mut alike) = (BTreeSet::new(), HashSet::new(), Vec::new());
+        let mut payers = BTreeSet::new();
+        for row in plan.rows.read()? {
+            let row = row?;
+            if accounts.contains_key(&row.payee) {
+                payers.extend(accounts.get(&row.payer).copied());
+            }
+        }
+        let (payers, period) = (Vec::from_iter(payers), Period { since: None, until });
+        let (mut debits, mut alike) = (HashSet::new(), Vec::new());
+        for ((payer, payee, minor), found) in debits_of(history, &payers, period).await? {
+            debits.extend(found.iter().map(|it| (payer, payee, minor, it.value_date)));
+        }
         for row in plan.rows.read()? {
             let row = row?;
             let (Some(&payer), Some(&payee)) = (accounts.get(&row.payer), accounts.get(&row.payee))
             else {
                 continue;
             };
-            if payers.len() < PAYERS_MAX && payers.insert(payer) {
-                let period = Period { since: None, until };
-                let page = history.debits(payer, period, PAGE_POSTINGS).await?.debits;
-                debits.extend(page.iter().map(|it| (payer, it.payee, it.minor, it.value_date)));
-            }
             let is_alike = |date| debits.remove(&(payer, payee, row.amount.minor(), date));
             if [row.value_date, None].into_iter().any(is_alike) {
                 alike.push(row);

@@ -40,3 +40,24 @@ async fn dates_in_one_form_are_different_identities() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn every_payer_is_compared_with_its_payments_from_before_the_namespace() {
+    let bank = Bank::reliable();
+    let opening: String = (1..=70).map(|n| format!("{n},{n},s1,5.00\n")).collect();
+    Fixture::with(MAP, opening.as_bytes()).import(&bank).await.unwrap();
+    let map = r#"
+        namespace = "other"
+        currency = "CNY"
+        payment = { amount = "amount" }
+        payer = { account = "{from}", existing = true }
+        payee = { account = "{to}", existing = true }
+    "#;
+    let row = |n: usize| {
+        let amount = if n == 70 { "5.00" } else { "0.01" };
+        format!("{},{},{amount}\n", super::payer(n), super::shop("s1"))
+    };
+    let file = format!("from,to,amount\n{}", (1..=70).map(row).collect::<String>());
+    let why = Fixture::with(map, file.as_bytes()).import(&bank).await.unwrap_err();
+    assert!(why.message().contains("from row 71 on, could be paid twice"), "{}", why.message());
+}
