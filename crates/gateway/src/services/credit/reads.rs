@@ -12,7 +12,7 @@ use products::credit::order::{Dated, History, line_ids};
 use prost::Message;
 use tonic::{Code, Request, Status};
 use wire::convert::credit::{self, LineId, LineView};
-use wire::convert::{TenantContext, named_account};
+use wire::convert::{Refusal, TenantContext, named_account};
 use wire::lists::{Page, Pager};
 use wire::proto::v1;
 use wire::status;
@@ -28,8 +28,9 @@ const BILL_RECORDS_MAX: u16 = 2_400;
 /// With these two bounds, a page of reports stays below the 4 MiB of a gRPC message.
 const REPORTS_MAX: i32 = 100;
 const REPORT_MARKS_MAX: u16 = 200;
-/// How many of the newest amendments a read applies to a line's marks.
-const AMENDMENTS_MAX: u16 = 1_000;
+/// A line's amendments are read in up to this many pages of this size.
+const AMENDMENT_PAGES_MAX: usize = 100;
+const AMENDMENTS_PER_PAGE: u16 = 1_000;
 /// Lines that one call reads at a time.
 const READS_AT_ONCE: usize = 16;
 
@@ -194,9 +195,28 @@ impl<'a> Reader<'a> {
         Ok(v1::ExportCreditReportsResponse { reports, next_page_token })
     }
 
-    /// The newest amendments of a line's marks.
+    /// All amendments of a line's marks, newest first. Without one of them, a withdrawn mark would count again.
     pub(super) async fn amendments(&self, line: &LineView) -> Result<Vec<Child>, Status> {
-        self.newest(line, History::Amendments, AMENDMENTS_MAX).await
+        let parent = History::Amendments.parent(line.order);
+        let mut amendments: Vec<Child> = Vec::new();
+        for _ in 0..AMENDMENT_PAGES_MAX {
+            let mut scan = ChildScan::new(parent, Direction::NewestFirst, AMENDMENTS_PER_PAGE);
+            if let Some(oldest) = amendments.last() {
+                scan.before = oldest.sequence;
+            }
+            let page = self.scan(line, &[scan]).await?;
+            let is_last = page.len() < usize::from(AMENDMENTS_PER_PAGE);
+            amendments.extend(page);
+            if is_last {
+                return Ok(amendments);
+            }
+        }
+        let why = format!(
+            "the line {} has {} amendments or more, which is too many to show its marks correctly",
+            line.line().name,
+            amendments.len()
+        );
+        Err(refused(Refusal::field("name", why)))
     }
 
     /// Marks are never removed, so the answer still holds when the amendment is applied.
