@@ -134,7 +134,9 @@ pub(super) fn plain_date(cell: &str, order: DateOrder) -> String {
     let Some(date) = whole_date(cell, order) else { return plain(cell) };
     let folded = fold(cell);
     let words = words(&folded);
-    let date_words = if words.first().is_some_and(|word| word.len() == 8) { 1 } else { 3 };
+    let is_packed =
+        words.first().is_some_and(|word| word.len() == 8 && word.parse::<u32>().is_ok());
+    let date_words = if is_packed { 1 } else { 3 };
     let half = words.iter().find(|word| ["am", "pm"].contains(*word)).copied();
     let time = words.iter().skip(date_words).filter(|word| !["t", "am", "pm"].contains(*word));
     let mut time: Vec<String> = time.map(|word| plain(word)).collect();
