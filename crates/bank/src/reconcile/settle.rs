@@ -9,7 +9,7 @@ use products::repayment::Bank;
 use serde::Serialize;
 use wire::convert::settlement_id;
 
-use super::{DAY_MS, DAYS_BEFORE, Reconciler, is_taken};
+use super::{DAY_MS, DAYS_BEFORE, DAYS_BEFORE_MAX, Reconciler, is_taken};
 use crate::protocol::DayFile;
 use app::exit::Failure;
 
@@ -85,25 +85,37 @@ impl Reconciler {
         Ok(dropped)
     }
 
-    /// The days of the week before `day` that are not settled although the bank lists payments, oldest first.
+    /// The days before `day` that are not settled although the bank lists payments, oldest first. The search covers a week, and
+    /// goes on to the last settled day, whose own run has named the earlier ones.
     ///
     /// # Errors
     /// When a call to the ledger fails.
     pub async fn skipped_before(&self, day: BusinessDate) -> Result<Vec<BusinessDate>, Failure> {
         let mut skipped = Vec::new();
-        for days in (1..=DAYS_BEFORE).rev() {
+        let mut has_settled = false;
+        for days in 1..=DAYS_BEFORE_MAX {
+            if days > DAYS_BEFORE && has_settled {
+                break;
+            }
             let earlier =
                 BusinessDate::at(Time(day.start().0.saturating_sub(days.saturating_mul(DAY_MS))));
-            let Some(file) = self.bank.file(&earlier.to_string()).await else { continue };
+            let Some(file) = self.bank.file(&earlier.to_string()).await else {
+                if days > DAYS_BEFORE {
+                    break;
+                }
+                continue;
+            };
             let paid = file.payments.iter().find(|(_, listed)| listed.amount_minor > 0);
             let Some((name, listed)) = paid else { continue };
             let side = if is_taken(name) { Bank::Payers } else { Bank::Cards };
-            if let Ok(currency) = Currency::from_code(&listed.currency)
-                && !self.is_settled(earlier, side, currency).await?
-            {
+            let Ok(currency) = Currency::from_code(&listed.currency) else { continue };
+            if self.is_settled(earlier, side, currency).await? {
+                has_settled = true;
+            } else {
                 skipped.push(earlier);
             }
         }
+        skipped.reverse();
         Ok(skipped)
     }
 

@@ -387,14 +387,14 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     a_side_that_is_dropped_is_flagged(&cluster, BusinessDate::at(Time(before)));
 }
 
-/// The bank also has a payment on the day before the settled one.
+/// The bank also has a payment more than a week before the settled day.
 fn a_skipped_day_is_named(cluster: &Cluster, address: &str, settled_ms: u64, book: &str) {
     assert_eq!(
         cluster.metric("n1", "paycore_bank_settlements").iter().sum::<f64>().to_string(),
         "2"
     );
     assert!(!cluster.metric("n1", "paycore_bank_unsettled_minor").is_empty());
-    let skipped_ms = settled_ms - 86_400_000;
+    let skipped_ms = settled_ms - 9 * 86_400_000;
     let paid = serde_json::json!({ "reference": "hand-6", "card": "tok_lin", "amount_minor": 100,
         "currency": "CNY", "is_declined": false, "pays_at_ms": skipped_ms });
     std::fs::write(cluster.home.path().join("bank.jsonl"), format!("{paid}\n{book}")).unwrap();

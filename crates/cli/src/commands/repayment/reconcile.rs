@@ -20,7 +20,7 @@ use bank::{Reconciled, Reconciler};
 /// For a past day, the file's total is settled once between the bank and the reserve.
 ///
 /// Covers --tenant and every tenant that has a name or a key in `paycore directory show`. Exits with 1 if a difference
-/// needs manual review, or a day of the week before was skipped. Operators only.
+/// needs manual review, or an earlier day was skipped. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology /etc/paycore/cluster.toml"
