@@ -40,7 +40,7 @@ impl Payroll {
         self
     }
 
-    /// Pays a new id although an earlier part of the batch has sent its account the same amount.
+    /// Pays a new id although an earlier part of the batch, or a similar batch, has sent its account the same amount.
     #[must_use]
     pub fn allowing_repeats(mut self) -> Self {
         self.message.allow_repeats = true;

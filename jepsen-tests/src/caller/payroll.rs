@@ -18,6 +18,8 @@ pub(crate) async fn pay_batch(
 ) -> anyhow::Result<Vec<Ended>> {
     let total = money(batch.rows.iter().map(|(_, _, amount)| amount).sum())?;
     let mut payroll = Payroll::new(book.borrow().account(&batch.payer)?, &batch.name, total);
+    // Random rows can equal those of an earlier batch.
+    payroll = payroll.allowing_repeats();
     for (id, to, amount) in &batch.rows {
         payroll = payroll.with_row(id, book.borrow().account(to)?, money(*amount)?.amount);
     }

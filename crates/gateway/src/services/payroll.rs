@@ -1,6 +1,7 @@
 //! Payroll (商家转账到零钱): a named batch of transfers from one account.
 
 mod journal;
+mod other_batches;
 
 use std::pin::pin;
 
@@ -38,7 +39,8 @@ impl Api {
         let permit = TenantPermit::take_lent().filter(|_| is_large && room.is_none());
         let checks = Box::pin(async {
             self.check_payer(grant, asked, &payroll.transfers, caller.deadline).await?;
-            self.record_rows(asked, &payroll, caller.deadline).await
+            self.record_rows(asked, &payroll, caller.deadline).await?;
+            self.check_other_batches(asked, &payroll, caller.deadline).await
         });
         if is_large {
             let stall = pin!(self.router.must_give_way(payroll.journal.payer.slot()));

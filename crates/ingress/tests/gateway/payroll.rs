@@ -108,3 +108,25 @@ async fn a_paid_row_is_not_paid_again_under_a_new_id() {
     send(&[("3", &lin)], true).await;
     assert_eq!(cluster.balance(&lin), 301);
 }
+
+#[tokio::test]
+async fn a_paid_row_is_not_paid_again_under_another_batch() {
+    let mut cluster = Cluster::start().await;
+    let (shop, lin) = (cluster.wallet("shop", 900).await, cluster.wallet("lin", 1).await);
+    let mut http = Http::connect(&cluster.http).await;
+    let mut send = async |batch: &str, amounts: &[i64], allow_repeats: bool| {
+        let row =
+            |minor: &i64| json!({ "id": minor.to_string(), "account": lin, "units_minor": minor });
+        let body = json!({ "payer_account": shop, "batch": batch, "allow_repeats": allow_repeats,
+            "rows": amounts.iter().map(row).collect::<Vec<_>>(),
+            "amount": { "amount": amounts.iter().sum::<i64>(), "currency": "CNY" } });
+        http.post("/v1/payrolls", "", &body).await
+    };
+    assert_eq!(send("2027-03", &[10, 20], false).await.status, 200);
+    assert_eq!(send("2027-3", &[10, 40], false).await.places(), ["/batch"]);
+    assert_eq!(send("March", &[20, 10], false).await.places(), ["/batch"]);
+    assert_eq!(send("bonus", &[10, 40], false).await.status, 200);
+    assert_eq!(send("March", &[20, 10], true).await.status, 200);
+    assert_eq!(send("March", &[20, 10], false).await.status, 200, "a replay");
+    assert_eq!(cluster.balance(&lin), 111);
+}

@@ -65,6 +65,38 @@ impl PayrollJournal {
         numbered.map(|(number, page)| new_bookmark(self.tenant, self.page(number), &page)).collect()
     }
 
+    /// The bookmark that names the payer's first batch whose name differs from this one only in case, punctuation and leading zeros.
+    #[must_use]
+    pub fn name_claim(&self) -> OrderId {
+        let letters: Vec<char> = self.batch.to_lowercase().chars().collect();
+        let kind = |c: &char| (c.is_ascii_digit(), c.is_alphanumeric());
+        let runs = letters.chunk_by(|one, next| kind(one) == kind(next));
+        let words = runs.filter(|run| run.iter().all(|c| c.is_alphanumeric()));
+        let words: Vec<String> =
+            words.map(|run| run.iter().skip_while(|c| **c == '0').collect()).collect();
+        self.claim_of(&format!("name {}", words.join(" ")))
+    }
+
+    /// The bookmarks that name the payer's first batch with a call of exactly these rows, one for each day.
+    #[must_use]
+    pub fn row_claims(&self, contents: &[String], days: impl Iterator<Item = u64>) -> Vec<OrderId> {
+        let mut sorted: Vec<&str> = contents.iter().map(String::as_str).collect();
+        sorted.sort_unstable();
+        let rows = hex::encode(Sha256::new().chain_update(sorted.concat()).finalize());
+        days.map(|day| self.claim_of(&format!("rows {rows} {day}"))).collect()
+    }
+
+    /// The request that writes this batch's name to one of those bookmarks.
+    #[must_use]
+    pub fn claim(&self, bookmark: OrderId) -> Intent {
+        new_bookmark(self.tenant, bookmark, &self.batch)
+    }
+
+    fn claim_of(&self, subject: &str) -> OrderId {
+        let name = format!("{} {subject}", self.payer);
+        bookmark_in(b"paycore/wclm", self.tenant, name.as_bytes(), self.payer.slot())
+    }
+
     /// The ids and contents on a page.
     pub fn rows(page: &str) -> impl Iterator<Item = (&str, &str)> {
         page.lines().filter_map(|line| line.split_once(' '))

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::try_join_all;
-use ledger::ScopedKey;
+use ledger::{OrderId, ScopedKey};
 use products::bookmark;
 use runtime::Instant;
 use tonic::{Code, Status};
@@ -56,7 +56,7 @@ impl Api {
     }
 
     /// Reads on until a page is missing.
-    async fn read_pages(
+    pub(super) async fn read_pages(
         &self,
         journal: &PayrollJournal,
         pages: &mut Vec<String>,
@@ -64,7 +64,8 @@ impl Api {
     ) -> Result<(), Status> {
         while pages.len() < PAGES_MAX {
             let numbers = (pages.len()..).take(pages.len().clamp(1, AT_ONCE));
-            let reads: Vec<_> = numbers.map(|it| self.read_page(journal, it, deadline)).collect();
+            let reads: Vec<_> =
+                numbers.map(|it| self.read_bookmark(journal, journal.page(it), deadline)).collect();
             for page in try_join_all(reads).await? {
                 let Some(page) = page else { return Ok(()) };
                 pages.push(page);
@@ -73,13 +74,13 @@ impl Api {
         Ok(())
     }
 
-    async fn read_page(
+    pub(super) async fn read_bookmark(
         &self,
         journal: &PayrollJournal,
-        number: usize,
+        id: OrderId,
         deadline: Instant,
     ) -> Result<Option<String>, Status> {
-        let (id, options) = (journal.page(number), ReadOptions::fresh(deadline));
+        let options = ReadOptions::fresh(deadline);
         match self.reads.order(journal.tenant.into(), id, options).await {
             Ok((order, ..)) => Ok(bookmark::content(&order.body).map(str::to_owned)),
             Err(status) if status.code() == Code::NotFound => Ok(None),

@@ -172,7 +172,11 @@ impl Scene<'_> {
             ),
             "SubmitPayroll" => (
                 to_payee,
-                Call::Payroll(Payroll::new(wallet, key, money).with_row("1", payee, money.amount)),
+                Call::Payroll(
+                    Payroll::new(wallet, key, money)
+                        .with_row("1", payee, money.amount)
+                        .allowing_repeats(),
+                ),
             ),
             "Pay" => (to_payee, Call::Pay(pay(&payee.to_string()))),
             "Pay by card" => (to_payee, Call::Pay(pay(&payee.to_string()).from_card(funding))),

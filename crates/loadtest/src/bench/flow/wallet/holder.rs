@@ -236,7 +236,8 @@ impl Holder {
             batch,
             amount: Some(money(operation.rows().iter().map(|(_, amount)| amount).sum())),
             rows: operation.rows().map(row).into(),
-            allow_repeats: false,
+            // Random rows can equal those of an earlier batch.
+            allow_repeats: true,
         };
         let BatchAnswer { outcomes } = self.ask(PAYROLL, &payroll).await?;
         let heard: Vec<AttemptResult> = outcomes.into_iter().map(AttemptResult::from).collect();
