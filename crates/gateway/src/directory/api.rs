@@ -207,6 +207,16 @@ impl DirectoryApi {
         Ok(())
     }
 
+    /// The tenant of a leaked key, unless it is an operator's. A retry finds the key gone, and goes by the newest cut-off.
+    fn leaked_tenant(&self, before: &ledger::Directory, name: &str) -> Option<TenantId> {
+        if let Some(Record::ApiKey(key)) = before.get(&Name::ApiKey(name.to_owned())) {
+            return (scope(key.scopes) != v1::ApiKeyScope::Admin).then_some(key.tenant);
+        }
+        let directory = self.api.follower.known();
+        let Name::CredentialCutOff(whose) = directory.newest_cut_off()? else { return None };
+        *whose
+    }
+
     /// A key keeps the outcome that it has (A4).
     async fn refuse_unless_answered(
         &self,
@@ -381,12 +391,16 @@ impl Directory for DirectoryApi {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, deadline) = (self.operator(&call)?, deadline::of_call(call.metadata()));
         self.check_revocation(&grant, call.get_ref(), deadline).await?;
+        let before = self.api.follower.known();
         // A stored key of that name is revoked in any case, or it would become valid when the file's entry is deleted.
         let revoked = self.change(&grant, &call).await;
         if let Ok(posted) = &revoked
             && call.get_ref().credentials() == v1::CredentialAction::End
         {
             self.await_cut_off(posted.get_ref().replayed, deadline).await?;
+            if let Some(tenant) = self.leaked_tenant(&before, &call.get_ref().name) {
+                self.api.cut_off_tenant_endpoint(&grant, tenant, deadline).await?;
+            }
         }
         if !revoked.as_ref().is_err_and(|why| why.code() != tonic::Code::NotFound) {
             let remedy = "it stays valid until you delete its entry there, on every gateway";
