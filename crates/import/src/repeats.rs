@@ -83,12 +83,6 @@ impl Import {
         if self.job.allows_repeats {
             return Ok(());
         }
-        if !is_unchanged && !self.map.has_identity() {
-            self.stop_at(
-                &Vec::from_iter(run.plan.copies.iter().copied()),
-                "a copy of an earlier row",
-            )?;
-        }
         let has_label = matches!(self.job.on_paid, OnPaid::PayAgain(_));
         let rekeyed =
             if is_unchanged || has_label { None } else { self.other_keying(history, run).await? };
@@ -99,6 +93,12 @@ impl Import {
             accounts: &run.accounts,
             rows: &mut run.plan.seen,
         };
+        let copies = &run.plan.copies;
+        if !is_unchanged && !self.map.has_identity() && !copies.is_empty() {
+            let is_paid = |row: &Seen| matches!(row.state, State::Paid { .. });
+            let lines = file.lines(|row| copies.contains(&row.line) && !is_paid(row))?;
+            self.stop_at(&lines, "a copy of an earlier row")?;
+        }
         if let Some(period) = rekeyed {
             let lines = file.paid_in(period).await?;
             self.stop_at(&lines, "a payment that was made under another `identity`")?;
@@ -121,10 +121,11 @@ impl Import {
             self.report.problem(&Entry::new(Some(*line), "paid_before", "MAYBE_PAID", message))?;
         }
         self.report.end()?;
-        let cause = format!(
-            "{} rows, from row {first} on, could be paid twice; nothing was paid now",
-            lines.len()
-        );
+        let rows = match lines.len() {
+            1 => format!("row {first}"),
+            count => format!("{count} rows, from row {first} on,"),
+        };
+        let cause = format!("{rows} could be paid twice; nothing was paid now");
         Err(self.source.error(cause, WAY_ON))
     }
 }

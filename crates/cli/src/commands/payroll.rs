@@ -180,7 +180,7 @@ impl Batch<'_> {
             self.file.titles_checked.clone().map_err(wrong_file)?;
         }
         self.claim_name(&history, is_begun).await?;
-        self.check_recent_payments(&history, &plan, &journal).await?;
+        self.check_recent_payments(&history, &plan).await?;
 
         let mut results = Vec::new();
         if !self.args.dry_run {

@@ -90,7 +90,7 @@ async fn bad_rows_are_reported_by_row_and_column_and_do_not_affect_others() {
     assert_eq!((refused.exit(), bank.calls()), (2, 0), "with `stop`, nothing is sent");
     assert_eq!(fixture.report().lines().collect::<Vec<_>>(), wanted);
 
-    fixture.on_error = OnError::Continue;
+    (fixture.on_error, fixture.allows_repeats) = (OnError::Continue, true);
     let summary = fixture.import(&bank).await.unwrap();
     assert_eq!(fixture.report().lines().collect::<Vec<_>>(), wanted);
     let bad = u64::try_from(BAD.len() + 1).unwrap();
@@ -113,7 +113,7 @@ async fn what_is_only_unusual_is_paid() {
     // The file has no trailing newline, and the payer needs more than the maximum opening balance.
     file.pop();
     let mut fixture = Fixture::with(&map, &file);
-    fixture.on_error = OnError::Continue;
+    (fixture.on_error, fixture.allows_repeats) = (OnError::Continue, true);
     let (bank, mut job) = (Bank::reliable(), fixture.job());
     job.total = Some("10000000000035.30".parse().unwrap());
     let (import, never) = (job.prepare(quiet()).unwrap(), std::future::pending());

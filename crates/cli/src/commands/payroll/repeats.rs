@@ -23,7 +23,6 @@ impl Batch<'_> {
         &self,
         history: &ClusterHistory<'_>,
         plan: &Plan<'_>,
-        journal: &Journal,
     ) -> Result<(), Failure> {
         if self.args.allow_repeats || plan.new_rows.is_empty() {
             return Ok(());
@@ -31,7 +30,8 @@ impl Batch<'_> {
         let since = Some(history.0.clock().await?.time.minus_ms(RECENT_MS));
         let recent =
             history.debits(self.payer, Period { since, until: None }, POSTINGS_MAX).await?;
-        // The plan has dealt with the payments that are known to be this batch's.
+        // The plan deals with the rows of the journal. It is read again, because another run may have added and paid some since.
+        let journal = Journal::read(history, self.payer, &self.args.batch).await?;
         let paid = plan.steps.iter().filter(|step| step.outcome != Outcome::Unused);
         let own = paid.map(|step| step.row).chain(&journal.rows);
         let own: BTreeSet<_> = own.map(|row| (row.account, row.amount.minor())).collect();

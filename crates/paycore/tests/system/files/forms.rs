@@ -25,7 +25,7 @@ fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
         let minor: u64 = rows.iter().map(|row| row.1).sum();
         format!("--total {}.{:02}", minor / 100, minor % 100)
     };
-    home.import(&total(&ROWS));
+    home.import(&format!("{} --allow-repeats", total(&ROWS)));
     let seeds = match std::env::var("PAYCORE_FILE_SEEDS") {
         Ok(count) => (0..count.parse().unwrap()).collect(),
         Err(_) => sample::choose(20, 0..100),
