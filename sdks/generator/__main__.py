@@ -15,7 +15,9 @@ from .api import Api
 from .catalogue import read_catalogue
 
 SDKS = Path(__file__).resolve().parent.parent
-EVENT_TYPES = SDKS.parent / "crates/cli/src/commands/feed/event_types.rs"
+EVENT_TYPES = SDKS.parent / "crates/wire/src/convert/event_types.rs"
+CALLS = SDKS.parent / "docs/reference/calls.md"
+PAYING_METHODS = SDKS.parent / "crates/wire/proto/paying_methods.txt"
 
 
 def main() -> int:
@@ -27,7 +29,8 @@ def main() -> int:
         api = Api(json.load(urllib.request.urlopen(f"{cluster.urls[0]}/openapi.json", timeout=30)))
     with tempfile.TemporaryDirectory() as directory:
         subprocess.run([BINARY, "reference", "--quiet", "--out", directory], check=True, stdout=subprocess.DEVNULL)
-        catalogue = read_catalogue(Path(directory, "errors.md").read_text(), EVENT_TYPES.read_text())
+        errors = Path(directory, "errors.md").read_text()
+    catalogue = read_catalogue(errors, EVENT_TYPES.read_text(), CALLS.read_text(), PAYING_METHODS.read_text())
 
     files = python.files(api, catalogue) | typescript.files(api, catalogue)
     # A package takes files only from its own folder, and npm skips links.

@@ -53,6 +53,10 @@ class EventType(StrEnum):
 REJECTIONS = frozenset({{
 {rejections}
 }})
+
+# The routes that move money again under each new key. Every id is written as `{{id}}`.
+PAYING_ROUTES = frozenset({{
+{paying_routes}}})
 '''
 
 
@@ -72,6 +76,7 @@ def _catalogue(catalogue: Catalogue) -> str:
         notice=NOTICE,
         codes="".join(f'    {code} = "{code}"\n    {_docstring(text)}\n' for code, text in catalogue.advice.items()),
         types="".join(f'    {name} = "{value}"\n' for name, value in catalogue.event_types.items()),
+        paying_routes="".join(f'    "{route}",\n' for route in catalogue.paying_routes),
         rejections=textwrap.indent(rejections, "    "),
     )
 

@@ -32,6 +32,7 @@ def files(api: Api, catalogue: Catalogue) -> dict[str, str]:
     document = json.dumps(api.types_document())
     schemas = subprocess.run(["node", SCHEMAS], input=document, stdout=subprocess.PIPE, text=True, check=True).stdout
     codes = textwrap.fill(" ".join(f'"{code}",' for code in catalogue.rejections), 118)
+    routes = "".join(f'  "{route}",\n' for route in catalogue.paying_routes)
     errors = [f'  {_comment(text)}\n  {code}: "{code}",\n' for code, text in catalogue.advice.items()]
     events = [f'  {name}: "{value}",\n' for name, value in catalogue.event_types.items()]
     return {
@@ -40,6 +41,8 @@ def files(api: Api, catalogue: Catalogue) -> dict[str, str]:
         "typescript/src/generated/catalogue.ts": (
             f"// {NOTICE}\n\n/** The codes that are final for an idempotency key. */\n"
             f"export const REJECTIONS: ReadonlySet<string> = new Set([\n{textwrap.indent(codes, '  ')}\n]);\n"
+            "\n/** The routes that move money again under each new key. Every id is written as `{id}`. */\n"
+            f"export const PAYING_ROUTES: ReadonlySet<string> = new Set([\n{routes}]);\n"
             + _constants("ErrorCode", "`CallError.code`", errors)
             + _constants("EventType", "an event's `type`", events)
         ),

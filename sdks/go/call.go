@@ -37,9 +37,10 @@ type call struct {
 	// needs are the names that a gateway must know, or it would drop part of the request.
 	needs []string
 	// headers is nil unless the caller has added metadata, which a shared frame cannot carry.
-	headers  metadata.MD
-	slot     slot
-	isSigned bool
+	headers       metadata.MD
+	slot          slot
+	isSigned      bool
+	isKeyInvented bool
 }
 
 func unary[Response proto.Message](ctx context.Context, c *Client, path string, rule rule, request proto.Message, options ...CallOption) (Response, error) {
@@ -53,6 +54,11 @@ func unary[Response proto.Message](ctx context.Context, c *Client, path string, 
 
 func (c *Client) invoke(ctx context.Context, path string, rule rule, request, response proto.Message, options []CallOption) error {
 	call, f := c.prepare(ctx, path, rule, request)
+	if f == nil && call.isKeyInvented {
+		if f := c.unanswered.check(path, request); f != nil {
+			return f.verdict("", false)
+		}
+	}
 	for _, option := range options {
 		if f == nil && option.device != nil && !call.isSigned {
 			f = call.sign(ctx, option.device)
@@ -61,6 +67,8 @@ func (c *Client) invoke(ctx context.Context, path string, rule rule, request, re
 	if f != nil {
 		return f.verdict(call.key, false)
 	}
+	items, isBatch := response.(batchResponse)
+	batch := batch{request: request, response: items}
 	err := call.run(ctx, c, func(ctx context.Context, link *link) *failure {
 		if f := link.confirm(ctx, c.headers(), call.needs); f != nil {
 			return f
@@ -70,16 +78,16 @@ func (c *Client) invoke(ctx context.Context, path string, rule rule, request, re
 		} else if outcome != nil {
 			return readOutcome(outcome, response)
 		}
-		return call.sendAlone(c.outgoing(ctx, call), link, response)
-	})
-	if batch, isBatch := response.(interface{ GetOutcomes() []*v1.Outcome }); isBatch && call.mayBeApplied {
-		for _, outcome := range batch.GetOutcomes() {
-			// An earlier attempt may have applied what this one did not.
-			if failed := outcome.GetFailed(); failed != nil {
-				failed.OutcomeUnknown = true
-			}
+		f := call.sendAlone(c.outgoing(ctx, call), link, response)
+		if isBatch {
+			return batch.after(f, call)
 		}
+		return f
+	})
+	if unknown, isUnknown := err.(*OutcomeUnknownError); isUnknown {
+		unknown.Outcomes = batch.outcomes
 	}
+	c.unanswered.end(path, request, call, err)
 	return err
 }
 
@@ -107,7 +115,7 @@ func (c *Client) prepare(ctx context.Context, path string, rule rule, request pr
 	if rule == keyed {
 		field := request.ProtoReflect().Descriptor().Fields().ByName("idempotency_key")
 		if call.key = request.ProtoReflect().Get(field).String(); call.key == "" {
-			call.key = NewIdempotencyKey()
+			call.key, call.isKeyInvented = NewIdempotencyKey(), true
 			call.body = protowire.AppendString(protowire.AppendTag(nil, field.Number(), protowire.BytesType), call.key)
 		}
 	}

@@ -75,6 +75,8 @@ func TestACancelledCallIsUnknownOnlyIfItWasSent(t *testing.T) {
 		errorAs[*OutcomeUnknownError](t, err)
 		equal(t, "it has the context's error", errors.Is(err, context.Canceled), true)
 		_, err = client.Transfer(ctx, &v1.TransferRequest{})
+		equal(t, "the repetition", ErrorCode(err), CodeMissingKey)
+		_, err = client.Transfer(ctx, &v1.TransferRequest{Memo: "another"})
 		errorAs[*UnavailableError](t, err)
 		equal(t, "requests", len(gateway.seen()), 1)
 	})
@@ -97,7 +99,7 @@ func TestACallPassesADeadAndASilentGateway(t *testing.T) {
 func TestAPartlyPaidTransferIsNoRejection(t *testing.T) {
 	legs := map[string]string{"paid_legs": "0,2", "returned_legs": "1,3", "returned_reasons": "ACCOUNT_CLOSED,", "transfer": "tr"}
 	gateway := (&fake{pay: func(*v1.TransferRequest) (*v1.Outcome, error) {
-		return &v1.Outcome{Result: &v1.Outcome_Rejected{Rejected: &v1.Rejected{Code: CodeReturned, Metadata: legs}}}, nil
+		return &v1.Outcome{Result: &v1.Outcome_PartlyPaid{PartlyPaid: &v1.Rejected{Code: CodePartlyPaid, Metadata: legs}}}, nil
 	}}).start(t)
 	bothWays(t, func(t *testing.T, ctx context.Context) {
 		_, err := connect(t, Config{}, gateway).Transfer(ctx, &v1.TransferRequest{})
@@ -151,13 +153,60 @@ func TestOnlyWhatIsSafeIsResent(t *testing.T) {
 }
 
 func TestAResentBatchReportsItsFailuresAsUnknown(t *testing.T) {
-	response := &v1.SubmitBatchResponse{Outcomes: []*v1.Outcome{outcome("posted", ""), outcome(CodeNoLeader, "")}}
+	response := &v1.SubmitBatchResponse{Outcomes: []*v1.Outcome{outcome("posted", ""), outcome(CodePermissionDenied, "")}}
 	client := connect(t, Config{}, cutOnce(t, response))
-	for _, want := range []string{CodeOutcomeUnknown, CodeNoLeader} {
+	for _, want := range []string{CodeOutcomeUnknown, CodePermissionDenied} {
 		outcomes := must(client.SubmitBatch(t.Context(), nil)).Outcomes
 		must(Result(outcomes[0]))
 		_, err := Result(outcomes[1])
 		equal(t, "the code", ErrorCode(err), want)
+	}
+}
+
+func TestTheFailedItemsOfABatchAreResent(t *testing.T) {
+	request := new(v1.SubmitBatchRequest)
+	for _, key := range []string{"a", "b"} {
+		request.Requests = append(request.Requests, &v1.Request{Command: &v1.Request_Transfer{Transfer: &v1.TransferRequest{IdempotencyKey: key}}})
+	}
+	// A batch of both items is posted in part.
+	gateway := func(rest error) *fake {
+		return (&fake{other: func(_ string, stream grpc.ServerStream) error {
+			sent := received(stream, new(v1.SubmitBatchRequest)).Requests
+			outcomes := []*v1.Outcome{outcome("posted", sent[0].GetTransfer().IdempotencyKey), outcome(CodeNoLeader, "")}
+			if len(sent) == 1 && rest != nil {
+				return rest
+			}
+			return stream.SendMsg(&v1.SubmitBatchResponse{Outcomes: outcomes[:len(sent)]})
+		}}).start(t)
+	}
+	outcomes := must(connect(t, Config{}, gateway(nil)).SubmitBatch(t.Context(), request)).Outcomes
+	equal(t, "the transfers", must(Result(outcomes[0])).Transfer+must(Result(outcomes[1])).Transfer, "ab")
+
+	_, err := connect(t, Config{}, gateway(coded(CodeAccountNotFound, nil))).SubmitBatch(t.Context(), request)
+	must(Result(errorAs[*OutcomeUnknownError](t, err).Outcomes[0]))
+}
+
+func TestAPaymentWithAnUnknownOutcomeIsNotMadeAgainWithoutAKey(t *testing.T) {
+	gateway := (&fake{pay: script(CodeOutcomeUnknown, CodePermissionDenied, "posted")}).start(t)
+	client := connect(t, Config{}, gateway)
+	pay := func(key, debit string) error {
+		_, err := client.Transfer(t.Context(), &v1.TransferRequest{IdempotencyKey: key, DebitAccount: debit})
+		return err
+	}
+	key := errorAs[*OutcomeUnknownError](t, pay("", "lin")).IdempotencyKey
+	equal(t, "the earlier key", errorAs[*RefusedError](t, pay("", "lin")).EarlierKey(), key)
+	equal(t, "the attempts", len(gateway.seen()), 2)
+	equal(t, "the errors", errors.Join(pay("", "wang"), pay("second", "lin"), pay(key, "lin"), pay("", "lin")), nil)
+}
+
+// These clients are never called.
+func TestAKeyLeavesTheMachineOnlyWithTLS(t *testing.T) {
+	for url, isSafe := range map[string]bool{
+		"http://gateway.invalid": false, "http://192.0.2.1:1": false, "http://localhost:1": true, "http://[::1]:1": true, "https://gateway.invalid": true,
+	} {
+		_, err := New(Config{Gateways: []string{url}, APIKey: "pk_1"})
+		equal(t, url, err == nil, isSafe)
+		must(New(Config{Gateways: []string{url}, APIKey: "pk_1", Plaintext: true}))
 	}
 }
 

@@ -24,6 +24,8 @@ type Config struct {
 	Gateways []string
 	// APIKey is an API key, a merchant key or a customer session's token.
 	APIKey string
+	// Plaintext lets APIKey go to another machine without TLS.
+	Plaintext bool
 	// Tenant is the tenant for which an operator's key acts. Zero means the key's own. A context cannot name another.
 	Tenant uint32
 	// TLS has a private CA or a client certificate. Without it, the system's CAs are trusted.
@@ -42,7 +44,8 @@ type Client struct {
 	headers                 hidden[metadata.MD]
 	gateways                []*gateway
 	// The client stays with one gateway until an attempt fails there.
-	current atomic.Int32
+	current    atomic.Int32
+	unanswered unanswered
 
 	mu        sync.RWMutex
 	isClosing bool

@@ -70,6 +70,9 @@ type RefusedError struct {
 	Violations []*v1.FieldViolation
 }
 
+// EarlierKey is the key of an identical payment whose outcome is unknown, if this one was refused for that.
+func (e *RefusedError) EarlierKey() string { return e.Metadata[earlierKeyName] }
+
 func (e *RefusedError) Error() string { return "paycore: " + e.describe() }
 
 // UnavailableError says that this call applied nothing. Send it again later, with the same key. It does not settle an earlier
@@ -88,6 +91,8 @@ func (e *UnavailableError) Error() string {
 // is rejected. Its code is always [CodeOutcomeUnknown].
 type OutcomeUnknownError struct {
 	Details
+	// Outcomes has the latest outcome of each item of a batch or a payroll, if any attempt was answered.
+	Outcomes []*v1.Outcome
 }
 
 func (e *OutcomeUnknownError) Error() string { return "paycore: " + e.describe() }
@@ -114,7 +119,7 @@ func (f *failure) verdict(key string, mayBeApplied bool) error {
 	details := f.Details
 	details.IdempotencyKey = key
 	switch {
-	case f.kind == rejected && f.Code == CodeReturned && f.mayHavePaidLegs():
+	case f.kind == rejected && (f.Code == CodePartlyPaid || f.Code == CodeReturned && f.mayHavePaidLegs()):
 		return partlyPaid(details)
 	case f.kind == rejected:
 		return &RejectedError{Details: details, Replayed: f.replayed}
@@ -123,7 +128,7 @@ func (f *failure) verdict(key string, mayBeApplied bool) error {
 			details.Message = "the request may have been applied; the last attempt ended with: " + details.describe()
 			details.Code, details.Metadata = CodeOutcomeUnknown, nil
 		}
-		return &OutcomeUnknownError{details}
+		return &OutcomeUnknownError{Details: details}
 	case f.kind == refused || f.Code == CodeGatewayTooOld:
 		return &RefusedError{Details: details, Violations: f.violations}
 	default:
@@ -131,7 +136,7 @@ func (f *failure) verdict(key string, mayBeApplied bool) error {
 	}
 }
 
-// mayHavePaidLegs reads the metadata of RETURNED. A lookup can lack paid_legs, and an older gateway sends only the mask.
+// mayHavePaidLegs reads the metadata of RETURNED, which is also what an older gateway calls a partly paid transfer.
 func (f *failure) mayHavePaidLegs() bool {
 	if paid, isKnown := f.Metadata["paid_legs"]; isKnown {
 		return paid != ""

@@ -81,6 +81,8 @@ func (f *fake) serve(_ any, stream grpc.ServerStream) error {
 			return err
 		case outcome.GetRejected() != nil:
 			return coded(outcome.GetRejected().Code, outcome.GetRejected().Metadata)
+		case outcome.GetPartlyPaid() != nil:
+			return coded(CodePartlyPaid, outcome.GetPartlyPaid().Metadata)
 		case outcome.GetFailed() != nil:
 			return coded(outcome.GetFailed().Code, nil)
 		default:

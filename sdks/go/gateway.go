@@ -60,6 +60,11 @@ type link struct {
 	sessions    sessions
 }
 
+func isLocal(host string) bool {
+	address := net.ParseIP(host)
+	return address.IsLoopback() || address.IsUnspecified() || strings.EqualFold(host, "localhost")
+}
+
 func newGateway(text string, config Config) (*gateway, error) {
 	text = strings.TrimSuffix(strings.TrimSpace(text), "/")
 	parsed, err := url.Parse(text)
@@ -75,6 +80,8 @@ func newGateway(text string, config Config) (*gateway, error) {
 		g.credentials = credentials.NewTLS(config.TLS)
 	case config.TLS != nil:
 		return nil, fmt.Errorf("%q has no TLS, although Config.TLS is set; write https://", text)
+	case config.APIKey != "" && !config.Plaintext && !isLocal(parsed.Hostname()):
+		return nil, fmt.Errorf("%q would get APIKey without TLS; write https://, or set Plaintext", text)
 	default:
 		g.credentials = insecure.NewCredentials()
 	}

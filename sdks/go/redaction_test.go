@@ -2,6 +2,7 @@ package paycore
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -38,5 +39,7 @@ func TestNoSecretIsPrinted(t *testing.T) {
 		}
 	}
 	equal(t, "the request's text", strings.Join(strings.Fields(request.String()), " "), `account:"acc_lin" new_password:"(redacted)"`)
+	encoded = string(must(json.Marshal(map[string]any{"request": request})))
+	equal(t, "JSON has the password", strings.Contains(encoded, secret), false)
 	equal(t, "the password to send", request.NewPassword, secret)
 }

@@ -169,9 +169,9 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(len(working.requests), 1)
 
     def test_a_split_that_is_paid_in_part_has_its_own_error(self):
-        def error(**metadata):
-            client, _ = self.script(UNKNOWN, problem(422, "RETURNED", metadata=metadata))
-            with self.assertRaises(paycore.RejectedError) as caught:
+        def error(code="RETURNED", **metadata):
+            client, _ = self.script(UNKNOWN, problem(422, code, metadata=metadata))
+            with self.assertRaises(paycore.CallError) as caught:
                 client.transfer(TRANSFER)
             return caught.exception
 
@@ -180,9 +180,51 @@ class ClientTest(unittest.TestCase):
         self.assertIsInstance(partly, paycore.PartlyPaidError)
         self.assertEqual(partly.returned_legs, {1: "ACCOUNT_CLOSED", 2: None})
         self.assertEqual((partly.paid_legs, partly.transfer), ([0], name))
-        self.assertIsInstance(error(returned_legs="1"), paycore.PartlyPaidError)
+        self.assertNotIsInstance(partly, paycore.RejectedError)
+        self.assertIsInstance(error("PARTLY_PAID", returned_legs="1"), paycore.PartlyPaidError)
         for unpaid in [error(returned_legs="0,1", paid_legs=""), error(legs="1")]:
             self.assertIs(type(unpaid), paycore.RejectedError)
+
+    def test_a_payment_with_an_unknown_outcome_is_not_made_again_without_a_key(self):
+        client, requests = self.script(UNKNOWN, problem(401, "UNAUTHENTICATED"), POSTED)
+        with self.assertRaises(paycore.OutcomeUnknownError) as unknown:
+            client.transfer(TRANSFER)
+        with self.assertRaises(paycore.RefusedError) as refused:
+            client.transfer(dict(reversed(TRANSFER.items())))
+        self.assertEqual((refused.exception.earlier_key, len(requests)), (unknown.exception.idempotency_key, 2))
+        client.transfer({**TRANSFER, "memo": "another"})
+        client.transfer(TRANSFER, idempotency_key="second")
+        client.transfer(TRANSFER, idempotency_key=refused.exception.earlier_key)
+        client.transfer(TRANSFER)
+
+    def test_the_failed_items_of_a_batch_are_resent(self):
+        def outcomes(*items):
+            return reply(200, {"outcomes": items})
+
+        def failed(code, retryable=True):
+            unknown = code == "OUTCOME_UNKNOWN"
+            return {"failed": {"code": code, "message": "", "retryable": retryable, "outcome_unknown": unknown}}
+
+        posted, batch = {"posted": {}}, {"requests": [{"idempotency_key": key, "transfer": TRANSFER} for key in "abc"]}
+        first = outcomes(posted, failed("NO_LEADER"), failed("OUTCOME_UNKNOWN"))
+        client, requests = self.script(first, outcomes(posted, failed("PERMISSION_DENIED", retryable=False)))
+        *paid, last = client.submit_batch(batch)["outcomes"]
+        self.assertEqual((paid, last["failed"]["outcome_unknown"]), ([posted, posted], True))
+        self.assertEqual(json.loads(requests[1].body)["requests"], batch["requests"][1:])
+
+        client, _ = self.script(first, problem(404, "ACCOUNT_NOT_FOUND"))
+        with self.assertRaises(paycore.OutcomeUnknownError) as caught:
+            client.submit_payroll({"rows": []})
+        self.assertEqual(caught.exception.outcomes[0], posted)
+
+    def test_a_key_leaves_the_machine_only_with_tls(self):
+        """These clients are never called."""
+        for url in ["http://gateway.invalid", "http://127.0.0.1:1,http://192.0.2.1:1", "http://localhost.invalid"]:
+            with self.assertRaisesRegex(ValueError, "without TLS"):
+                self.client(url, api_key="pk_1")
+            self.client(url, api_key="pk_1", plaintext=True)
+            self.client(url)
+        self.client("http://localhost:1,http://[::1]:1,https://gateway.invalid", api_key="pk_1")
 
     def test_an_error_that_is_not_retryable_is_sent_once(self):
         for answer, kind in [
@@ -214,7 +256,7 @@ class ClientTest(unittest.TestCase):
         with self.assertRaises(paycore.OutcomeUnknownError):
             client.create_payment_code("acc_a")
         self.assertEqual(len(requests), 2)
-        client, requests = self.script(drop, reply(200, {}))
+        client, requests = self.script(drop, reply(200, {"outcomes": [{"posted": {}}]}))
         client.submit_batch({"requests": [{"idempotency_key": "rent", "transfer": TRANSFER}]})
         self.assertEqual(len(requests), 2)
 

@@ -34,19 +34,14 @@ export class CallError extends PaycoreError {
   }
 }
 
-/**
- * The ledger rejected the request. This is final for its key: fix the cause, and use a new key.
- * The exception is a multi-leg transfer with the code `RETURNED`: check for `PartlyPaidError` first.
- */
+/** The ledger rejected the request. This is final for its key: fix the cause, and use a new key. */
 export class RejectedError extends CallError {
   override name = "RejectedError";
 }
 
-/**
- * Some legs of a multi-leg transfer came back, and the others stay paid. Send only the returned legs again.
- * Its `name` stays `RejectedError`, which programs may compare; use `instanceof`.
- */
-export class PartlyPaidError extends RejectedError {
+/** Some legs of a multi-leg transfer came back, and the others stay paid. Send only the returned legs again. */
+export class PartlyPaidError extends CallError {
+  override name = "PartlyPaidError";
   /** Each returned leg's index in the request, and its error code if that is known. */
   readonly returnedLegs: { index: number; reason: string | undefined }[] = items(this, "returned_legs").map(
     (index, place) => ({ index: Number(index), reason: items(this, "returned_reasons")[place] || undefined }),
@@ -65,6 +60,8 @@ function items({ problem }: CallError, field: string): string[] {
 /** The request is invalid, is not allowed, or names an unknown alias, table or outcome. Its key is not used up. */
 export class RefusedError extends CallError {
   override name = "RefusedError";
+  /** The key of an identical payment whose outcome is unknown, if this one was refused for that. */
+  readonly earlierKey: string | undefined = this.problem?.metadata?.["earlier_key"];
 }
 
 /** The time ran out or TLS failed, and this call applied nothing. Send it again later, with the same key. */
@@ -78,6 +75,8 @@ export class UnavailableError extends CallError {
  */
 export class OutcomeUnknownError extends CallError {
   override name = "OutcomeUnknownError";
+  /** For a batch or a payroll, each item's latest outcome, if any attempt was answered. */
+  outcomes: readonly Schemas["Outcome"][] = [];
 }
 
 /** A webhook is not authentic, is too old, or cannot be decrypted. */

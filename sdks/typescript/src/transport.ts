@@ -5,6 +5,7 @@
  * rejection settles the call. Any other error is about a later attempt alone, so the call ends as `OutcomeUnknownError`.
  */
 
+import { Batch } from "./batch.js";
 import {
   type CallError,
   OutcomeUnknownError,
@@ -20,6 +21,7 @@ import { newIdempotencyKey, quoteKey } from "./keys.js";
 import { type Request, target } from "./request.js";
 import { type Device, signCall } from "./signatures.js";
 import { type Message, readMessages } from "./sse.js";
+import { fingerprint, isPayment, Unanswered } from "./unanswered.js";
 
 /** Long enough for an attempt that times out, an election and another attempt. */
 const TIMEOUT_MS = 30_000;
@@ -34,6 +36,8 @@ const PAUSE_MAX_MS = 1_000;
 const GATEWAY_SHARE = 0.9;
 /** The gateway's longest deadline. */
 const GATEWAY_TIMEOUT_MAX_MS = 60_000;
+/** The wait after `RATE_LIMITED`, for an item of a batch, which has no `Retry-After`. */
+const RATE_WINDOW_MS = 1_000;
 /** An idle stream carries a heartbeat every 15 s. After three missing ones the connection is dead. */
 const STREAM_IDLE_TIMEOUT_MS = 45_000;
 
@@ -42,6 +46,8 @@ const EVENT_STREAM = "text/event-stream";
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
 /** Node's codes for a handshake that waiting cannot repair: one side rejects a certificate, or the port has no TLS. */
 const TLS_MISMATCH = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|UNKNOWN_CA|WRONG_VERSION_NUMBER/;
+/** This machine, as `URL` writes a host. */
+const LOCAL_HOST = /^(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])$/;
 
 interface Timeouts {
   /** Bounds a call with all its retries. 30 s by default. */
@@ -54,6 +60,8 @@ interface Timeouts {
 export interface ClientOptions extends Timeouts {
   /** The API key, `pk_…`. */
   apiKey?: string;
+  /** Lets `apiKey` go to another machine without TLS. */
+  plaintext?: boolean;
   /** The tenant that an operator's key acts for. */
   tenant?: number;
   /** Replaces the global `fetch`, for example to add a proxy or a client certificate. */
@@ -98,6 +106,7 @@ interface Failure {
 export class Transport {
   readonly #urls: readonly string[];
   readonly #options: ClientOptions;
+  readonly #unanswered = new Unanswered();
   #current = 0;
 
   constructor(urls: readonly string[], options: ClientOptions) {
@@ -105,6 +114,10 @@ export class Transport {
     for (const url of urls) {
       if (!/^https?:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/.test(url) || !URL.canParse(url)) {
         throw new RangeError(`urls: ${JSON.stringify(url)} is not a gateway's URL; write it as https://HOST:PORT`);
+      }
+      const isExposed = url.startsWith("http:") && !LOCAL_HOST.test(new URL(url).hostname);
+      if (isExposed && options.apiKey !== undefined && !options.plaintext) {
+        throw new RangeError(`urls: ${url} would get apiKey without TLS; use https://, or pass plaintext: true`);
       }
     }
     this.#urls = urls.map((url) => url.replace(/\/+$/, ""));
@@ -162,6 +175,14 @@ export class Transport {
     const path = target(request);
     const body = request.body === undefined ? undefined : encode(request.body, "body");
     const init = { method: request.method, headers: this.#headers(options, key, body !== undefined), body, signal };
+    const isKeyInvented = key !== undefined && key !== options.idempotencyKey;
+    const payment = () => (isPayment(request) ? fingerprint(path, body) : undefined);
+    const settle = () => {
+      const sent = key === undefined || this.#unanswered.isEmpty ? undefined : payment();
+      if (key && sent) this.#unanswered.settle(key, sent);
+    };
+    if (isKeyInvented && !this.#unanswered.isEmpty) refuseRepetition(this.#unanswered.keyOf(payment() ?? ""));
+    const batch = request.safety === "batch" ? new Batch(body ?? "{}") : undefined;
 
     signal?.throwIfAborted();
     if (device) {
@@ -180,8 +201,12 @@ export class Transport {
     for (let failures = 0; ; failures++) {
       const gateway = this.#current;
       const leftMs = Math.max(1, Math.min(attemptTimeoutMs, deadline - performance.now()));
-      const result = await this.#attempt(`${this.#urls[gateway]}${path}`, init, leftMs, receive);
-      if ("value" in result) return result.value;
+      let result = await this.#attempt(`${this.#urls[gateway]}${path}`, init, leftMs, receive);
+      if (batch) result = gather(batch, result, init);
+      if ("value" in result) {
+        settle();
+        return result.value;
+      }
 
       const { problem } = result;
       isUnknown ||= result.mayHaveApplied && request.safety !== "read";
@@ -196,7 +221,13 @@ export class Transport {
       const retries = isRetryable && !couldApplyTwice && performance.now() + waitMs < deadline;
       if (retries) await sleep(waitMs, signal);
       if (isRetryable && !isUnknown) signal?.throwIfAborted();
-      if (!retries || signal?.aborted) throw verdict(result, isUnknown, key);
+      if (retries && !signal?.aborted) continue;
+
+      const error = verdict(result, isUnknown, key, batch);
+      if (error instanceof RejectedError || error instanceof PartlyPaidError) settle();
+      const sent = isKeyInvented && error instanceof OutcomeUnknownError ? payment() : undefined;
+      if (key && sent) this.#unanswered.remember(key, sent);
+      throw error;
     }
   }
 
@@ -279,13 +310,42 @@ async function failure(response: Response, host: string): Promise<Failure> {
   return { message: `HTTP ${response.status} from ${host}, without an error code`, mayHaveApplied: true, waitMs };
 }
 
-function verdict({ message, problem, cause }: Failure, isUnknown: boolean, idempotencyKey?: string): CallError {
+/** A batch's answer fails the attempt while items may be retried. The next attempt sends those. */
+function gather<T>(batch: Batch, result: { value: T } | Failure, init: RequestInit): { value: T } | Failure {
+  if (!("value" in result)) {
+    if (result.mayHaveApplied) batch.loseAnswer();
+    return result;
+  }
+  const failed = batch.take((result.value as Schemas["Outcomes"]).outcomes);
+  if (!failed) return { value: { ...result.value, outcomes: batch.outcomes } };
+  init.body = batch.rest();
+  const { code, message: detail } = failed;
+  const problem = { code, detail, retryable: true, metadata: {} } as Schemas["Problem"];
+  return { message: `${code}: ${detail}`, mayHaveApplied: true, problem, waitMs: code === "RATE_LIMITED" ? RATE_WINDOW_MS : 0 };
+}
+
+function refuseRepetition(earlierKey: string | undefined): void {
+  if (earlierKey === undefined) return;
+  const detail =
+    `not sent, because an identical payment with the key ${earlierKey} has an unknown outcome; ` +
+    "pass that as idempotencyKey to resume it, or a new key to pay again";
+  const metadata: Record<string, string> = { earlier_key: earlierKey };
+  const problem = { code: "MISSING_KEY", detail, retryable: false, metadata } as Schemas["Problem"];
+  throw new RefusedError(`MISSING_KEY: ${detail}`, { problem });
+}
+
+function verdict({ message, problem, cause }: Failure, isUnknown: boolean, idempotencyKey?: string, batch?: Batch): CallError {
   const details = { problem, idempotencyKey, cause };
-  // A lookup can name the returned legs without knowing whether there were others.
+  // An older gateway calls a partly paid transfer RETURNED.
   const mayBePaid = problem?.metadata?.["paid_legs"] ?? problem?.metadata?.["returned_legs"];
-  if (problem?.code === "RETURNED" && mayBePaid) return new PartlyPaidError(message, details);
-  if (problem && REJECTIONS.has(problem.code)) return new RejectedError(message, details);
-  if (isUnknown) return new OutcomeUnknownError(`the request may have been applied; the last attempt got ${message}`, details);
+  if (problem?.code === "PARTLY_PAID" || (problem?.code === "RETURNED" && mayBePaid)) return new PartlyPaidError(message, details);
+  // The rejection of a whole batch is not the outcome of its items.
+  if (problem && REJECTIONS.has(problem.code) && !(batch && isUnknown)) return new RejectedError(message, details);
+  if (isUnknown) {
+    const error = new OutcomeUnknownError(`the request may have been applied; the last attempt got ${message}`, details);
+    error.outcomes = batch?.outcomes ?? [];
+    return error;
+  }
   return problem && !problem.retryable ? new RefusedError(message, details) : new UnavailableError(message, details);
 }
 

@@ -16,7 +16,9 @@ import {
   type ClientOptions,
   ErrorCode,
   EventType,
+  OutcomeUnknownError,
   PartlyPaidError,
+  RefusedError,
   RejectedError,
   signatureMessage,
   stringify,
@@ -113,8 +115,8 @@ test("a call that cannot be signed is not sent", async () => {
 });
 
 test("a split that is paid in part has its own error", async () => {
-  const error = async (metadata: object) => {
-    const { client } = await script([UNKNOWN, problem(422, "RETURNED", { metadata })]);
+  const error = async (metadata: object, code = "RETURNED") => {
+    const { client } = await script([UNKNOWN, problem(422, code, { metadata })]);
     return client.transfer(TRANSFER).catch((thrown: unknown) => thrown);
   };
   const transfer = "transfers/tr_0-9-0";
@@ -124,11 +126,50 @@ test("a split that is paid in part has its own error", async () => {
     { index: 1, reason: "ACCOUNT_CLOSED" },
     { index: 2, reason: undefined },
   ]);
-  assert.deepEqual([partly.paidLegs, partly.transfer, partly.name], [[0], transfer, "RejectedError"]);
-  assert.ok((await error({ returned_legs: "1" })) instanceof PartlyPaidError);
+  assert.deepEqual([partly.paidLegs, partly.transfer, partly.name], [[0], transfer, "PartlyPaidError"]);
+  assert.ok(!((partly as Error) instanceof RejectedError));
+  assert.ok((await error({ returned_legs: "1" }, "PARTLY_PAID")) instanceof PartlyPaidError);
   for (const unpaid of [await error({ returned_legs: "0,1", paid_legs: "" }), await error({ legs: "1" })]) {
-    assert.ok(unpaid instanceof RejectedError && !(unpaid instanceof PartlyPaidError));
+    assert.ok(unpaid instanceof RejectedError);
   }
+});
+
+test("a payment with an unknown outcome is not made again without a key", async () => {
+  const { client, requests } = await script([UNKNOWN, problem(401, "UNAUTHENTICATED"), POSTED]);
+  const { amount, ...accounts } = TRANSFER;
+  const unknown = await client.transfer(TRANSFER).catch((thrown: unknown) => thrown);
+  const refused = await client.transfer({ amount, ...accounts }).catch((thrown: unknown) => thrown);
+  assert.ok(unknown instanceof OutcomeUnknownError && refused instanceof RefusedError);
+  assert.deepEqual([refused.earlierKey, requests.length], [unknown.idempotencyKey, 2]);
+  await client.transfer({ ...TRANSFER, memo: "another" });
+  await client.transfer(TRANSFER, { idempotencyKey: "second" });
+  await client.transfer(TRANSFER, { idempotencyKey: refused.earlierKey });
+  await client.transfer(TRANSFER);
+});
+
+test("the failed items of a batch are resent", async () => {
+  const outcomes = (...items: object[]) => reply(200, { outcomes: items });
+  const failed = (code: string, retryable = true, outcome_unknown = false) => ({ failed: { code, retryable, outcome_unknown } });
+  const [posted, batch] = [{ posted: {} }, { requests: ["a", "b", "c"].map((key) => ({ idempotency_key: key, transfer: TRANSFER })) }];
+  const first = outcomes(posted, failed("NO_LEADER"), failed("OUTCOME_UNKNOWN", true, true));
+  const { client, requests } = await script([first, outcomes(posted, failed("PERMISSION_DENIED", false))]);
+  assert.deepEqual((await client.submitBatch(batch)).outcomes, [posted, posted, failed("PERMISSION_DENIED", false, true)]);
+  assert.deepEqual(JSON.parse(requests[1].body), { requests: batch.requests.slice(1) });
+
+  const cut = await script([first, problem(404, "ACCOUNT_NOT_FOUND")]);
+  const error = await cut.client.submitBatch(batch).catch((thrown: unknown) => thrown);
+  assert.ok(error instanceof OutcomeUnknownError);
+  assert.deepEqual(error.outcomes[0], posted);
+});
+
+// These clients are never called.
+test("a key leaves the machine only with TLS", () => {
+  for (const url of ["http://gateway.invalid", "http://127.0.0.1:1,http://192.0.2.1:1", "http://127.0.0.1.invalid"]) {
+    assert.throws(() => new Client(url, { apiKey: "pk_1" }), /without TLS/);
+    new Client(url, { apiKey: "pk_1", plaintext: true });
+    new Client(url);
+  }
+  new Client("http://localhost:1,http://[::1]:1,https://gateway.invalid", { apiKey: "pk_1" });
 });
 
 test("every attempt has the same key, and every call a new one", async () => {
@@ -184,7 +225,7 @@ test("only a rejection settles an unknown attempt", async () => {
 test("a write without a key is not resent after it may have applied", async () => {
   const unkeyed = await script([NO_LEADER, drop, POSTED]);
   await assert.rejects(unkeyed.client.createPaymentCode("acc_a"), { name: "OutcomeUnknownError" });
-  const batch = await script([drop, reply(200, {})]);
+  const batch = await script([drop, reply(200, { outcomes: [{ posted: {} }] })]);
   await batch.client.submitBatch({ requests: [{ idempotency_key: "rent", transfer: TRANSFER }] });
   assert.deepEqual([unkeyed.requests.length, batch.requests.length], [2, 2]);
 });
@@ -225,7 +266,8 @@ test("a cancelled write that was sent has an unknown outcome", async () => {
   let cancel = new AbortController();
   const { client, requests } = await script([() => cancel.abort()]);
   await assert.rejects(client.transfer(TRANSFER, { signal: cancel.signal }), { name: "OutcomeUnknownError" });
-  await assert.rejects(client.transfer(TRANSFER, { signal: cancel.signal }), { name: "AbortError" });
+  await assert.rejects(client.transfer(TRANSFER), { code: "MISSING_KEY" });
+  await assert.rejects(client.transfer({ ...TRANSFER, memo: "another" }, { signal: cancel.signal }), { name: "AbortError" });
   cancel = new AbortController();
   await assert.rejects(client.getCharge("chg_1", {}, { signal: cancel.signal }), { name: "AbortError" });
   assert.equal(requests.length, 2);

@@ -16,7 +16,8 @@ var (
 	delay    = regexp.MustCompile(`(?m)^code = "(\w+)"\n(?:.+\n)*?retry_after_ms = (\d+)$`)
 	// The sections of the error reference, which has the ledger's rejections beside the codes of catalogue.toml.
 	sections = [][2]string{
-		{"Rejections", "rejected"}, {"Refusals", "refused"}, {"Not proposed", "unapplied"}, {"Outcome unknown", "unknown"},
+		{"Rejections", "rejected"}, {"Partly paid", "rejected"}, {"Refusals", "refused"},
+		{"Not proposed", "unapplied"}, {"Outcome unknown", "unknown"},
 	}
 )
 
@@ -63,6 +64,12 @@ func catalogue(additions map[string]bool) []byte {
 	for _, name := range slices.Sorted(maps.Keys(additions)) {
 		if isHarmless := additions[name]; !isHarmless {
 			fmt.Fprintf(out, "%q: true,\n", name)
+		}
+	}
+	out.WriteString("}\n\nvar payingMethods = map[string]bool{\n")
+	for line := range strings.Lines(string(read(protos + "/paying_methods.txt"))) {
+		if !strings.HasPrefix(line, "#") {
+			fmt.Fprintf(out, "%q: true,\n", strings.TrimSpace(line))
 		}
 	}
 	out.WriteString("}\n")

@@ -6,6 +6,7 @@ import (
 	"log"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/compiler/protogen"
 )
@@ -26,12 +27,17 @@ func (x *%[1]s) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) 
 // LogValue keeps a structured log from reading the fields.
 func (x *%[1]s) LogValue() slog.Value { return slog.StringValue(x.String()) }
 `
+	// A response stays plain, because a server passes a new session's secret on to its app.
+	requestMethods = `
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *%[1]s) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+`
 )
 
 // redaction returns the methods that print a message with a secret in it. It removes their String from the files of
 // protoc-gen-go, which has no option to hide a field.
 func redaction(api *protogen.Plugin, files map[string][]byte) []byte {
-	out := bytes.NewBufferString(generated + "package paycorev1\n\nimport (\n\"fmt\"\n\"log/slog\"\n)\n")
+	out := bytes.NewBufferString(generated + "package paycorev1\n\nimport (\n\"encoding/json\"\n\"fmt\"\n\"log/slog\"\n)\n")
 	for _, file := range api.Files {
 		for _, message := range file.Messages {
 			if !file.Generate || !hasSecret(api, message) {
@@ -44,6 +50,9 @@ func redaction(api *protogen.Plugin, files map[string][]byte) []byte {
 			}
 			files[path] = slices.Concat(before, after)
 			fmt.Fprintf(out, redactingMethods, name)
+			if strings.HasSuffix(name, "Request") {
+				fmt.Fprintf(out, requestMethods, name)
+			}
 		}
 	}
 	return out.Bytes()

@@ -53,16 +53,17 @@ class AsyncTransport:
             signed = call.signing.ask()
             call.attach(call.signing.header(await signed if isinstance(signed, Awaitable) else signed))
         pool = self._connections.pool()
-        while True:
-            try:
-                async with pool.slot(call.deadline):
-                    sent, end = call.next_attempt(pool.http)
-                    response = await pool.http.send(sent, stream=True)
-                    if response.is_success:
-                        return await receive(response, end)
-                    raise failure_of(response, await _read(response, end))
-            except ATTEMPT_ERRORS as error:
-                await asyncio.sleep(call.pause_after(error))
+        with call:
+            while True:
+                try:
+                    async with pool.slot(call.deadline):
+                        sent, end = call.next_attempt(pool.http)
+                        response = await pool.http.send(sent, stream=True)
+                        if response.is_success:
+                            return call.accept(await receive(response, end))
+                        raise failure_of(response, await _read(response, end))
+                except ATTEMPT_ERRORS as error:
+                    await asyncio.sleep(call.pause_after(error))
 
 
 async def _read(response: httpx.Response, end: float) -> bytes:

@@ -4,6 +4,7 @@ Every attempt of a call has the same key and the same bytes. Once an attempt may
 rejection settles the call. Any other error is about a later attempt alone, so the call ends as `OutcomeUnknownError`.
 """
 
+import ipaddress
 import json
 import math
 import random
@@ -15,11 +16,13 @@ from typing import Any, TypedDict, cast
 
 import httpx
 
+from ._batch import Batch
 from ._catalogue import REJECTIONS
 from ._errors import CallError, OutcomeUnknownError, PartlyPaidError, RefusedError, RejectedError, UnavailableError
 from ._keys import new_idempotency_key, quote_key
 from ._request import Request
 from ._signatures import Device, Signing
+from ._unanswered import Unanswered, fingerprint, is_payment
 from .models import Problem
 
 # The gateway retries by itself before it answers, so short pauses suffice. Jitter lengthens each by up to its length.
@@ -29,6 +32,8 @@ PAUSE_MAX = 1.0
 GATEWAY_SHARE = 0.9
 # The gateway's longest deadline.
 GATEWAY_TIMEOUT_MAX = 60.0
+# The wait after `RATE_LIMITED`, for an item of a batch, which has no `Retry-After`.
+RATE_WINDOW = 1.0
 
 NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout)
 # OpenSSL's reasons for a handshake that waiting cannot repair: one side rejects a certificate, or the port has no TLS.
@@ -66,6 +71,15 @@ class FailedAttempt(Exception):
         self.wait = wait
 
 
+class OpenItems(FailedAttempt):
+    """Items of a batch may be retried. The others may have been applied."""
+
+    def __init__(self, code: str, detail: str) -> None:
+        problem = cast(Problem, {"code": code, "detail": detail, "retryable": True, "metadata": {}})
+        wait = RATE_WINDOW if code == "RATE_LIMITED" else 0
+        super().__init__(f"{code}: {detail}", may_have_applied=True, problem=problem, wait=wait)
+
+
 # What an attempt can fail with. httpx's asynchronous connections let an `SSLError` through.
 NETWORK_ERRORS = (httpx.RequestError, ssl.SSLError)
 ATTEMPT_ERRORS = (FailedAttempt, json.JSONDecodeError, UnicodeDecodeError, *NETWORK_ERRORS)
@@ -75,7 +89,13 @@ class Gateways:
     """The gateways of one cluster, the one in use, and the settings that all calls share."""
 
     def __init__(
-        self, urls: str | Sequence[str], api_key: str | None, tenant: int | None, timeout: float, attempt_timeout: float
+        self,
+        urls: str | Sequence[str],
+        api_key: str | None,
+        tenant: int | None,
+        timeout: float,
+        attempt_timeout: float,
+        plaintext: bool,
     ) -> None:
         urls = re.split(r",\s*(?=https?://)", urls) if isinstance(urls, str) else urls
         if not urls:
@@ -83,6 +103,9 @@ class Gateways:
         for url in urls:
             if not re.fullmatch(r"https?://[^/?#\s]+(/[^?#\s]*)?", url):
                 raise ValueError(f"urls: {url!r} is not a gateway's URL; write it as https://HOST:PORT")
+            if api_key is not None and not plaintext and _is_exposed(url):
+                raise ValueError(f"urls: {url} would get api_key without TLS; use https://, or pass plaintext=True")
+        self.unanswered = Unanswered()
         self.urls = [url.rstrip("/") for url in urls]
         self.current = 0
         self.timeout = timeout
@@ -98,6 +121,7 @@ class Call:
     """One call. A transport sends `next_attempt`, and after a failure sleeps for `pause_after` and repeats.
 
     If it has a `signing`, the transport first asks that for the signature, and passes it to `attach`.
+    It makes the attempts inside `with call`, and passes an answer through `accept`.
     """
 
     def __init__(
@@ -108,10 +132,12 @@ class Call:
         self._attempt_timeout = _seconds("attempt_timeout", options.get("attempt_timeout", gateways.attempt_timeout))
         self._headers = _encode_headers(gateways.headers, options.get("headers", {}), headers or {})
         self._key = None
+        self._is_key_invented = False
         if request.safety == "keyed":
             if "Idempotency-Key" in self._headers:
                 raise ValueError("headers: Idempotency-Key is set by the client; pass idempotency_key instead")
             key = cast(WriteOptions, options).get("idempotency_key")
+            self._is_key_invented = key is None
             self._key = new_idempotency_key() if key is None else key
             self._headers.update(_encode_headers({"Idempotency-Key": quote_key(self._key)}))
         self._target = request.target()
@@ -119,6 +145,9 @@ class Call:
         if request.body is not None:
             self._body = json.dumps(request.body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
             self._headers["Content-Type"] = "application/json"
+        if self._is_key_invented and gateways.unanswered and is_payment(request):
+            _refuse_repetition(gateways.unanswered.key_of(fingerprint(self._target, self._body)))
+        self._batch = Batch(self._body or b"{}") if request.safety == "batch" else None
         self.signing = None
         if device := cast(WriteOptions, options).get("device"):
             if self._key is None or request.method != "POST":
@@ -130,6 +159,29 @@ class Call:
         self._pauses = pauses()
         self._is_unknown = False
         self._tls_mismatches: set[int] = set()
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        """An error that is no `CallError`, such as a cancellation, leaves the outcome unknown too."""
+        unanswered = self._gateways.unanswered
+        is_final = error is None or isinstance(error, RejectedError | PartlyPaidError)
+        is_unknown = not is_final and not isinstance(error, RefusedError | UnavailableError)
+        matters = is_unknown if self._is_key_invented else is_final and unanswered
+        if matters and self._key is not None and is_payment(self._request):
+            change = unanswered.remember if is_unknown else unanswered.settle
+            change(self._key, fingerprint(self._target, self._body))
+
+    def accept[T](self, answer: T) -> T:
+        """A batch's answer fails the attempt while items may be retried. The next attempt sends those."""
+        if self._batch is None or not isinstance(answer, dict):
+            return answer
+        if failed := self._batch.take(answer["outcomes"]):
+            self._body = self._batch.rest()
+            raise OpenItems(failed["code"], failed["message"])
+        answer["outcomes"] = self._batch.outcomes
+        return answer
 
     def attach(self, signature: str) -> None:
         """The signature's header names the key. The time limit starts again, since a person may have been asked."""
@@ -152,6 +204,8 @@ class Call:
         failure = error if isinstance(error, FailedAttempt) else self._without_response(error)
         problem, count = failure.problem, len(self._gateways.urls)
         self._is_unknown |= failure.may_have_applied and self._request.safety != "read"
+        if self._batch and failure.may_have_applied and not isinstance(failure, OpenItems):
+            self._batch.lose_answer()
         is_retryable = problem["retryable"] if problem else len(self._tls_mismatches) < count
         # The rate limit is the tenant's, so it says nothing against this gateway.
         if is_retryable and not (problem and problem["code"] == "RATE_LIMITED"):
@@ -159,8 +213,25 @@ class Call:
         pause = failure.wait + next(self._pauses)
         could_apply_twice = self._is_unknown and self._request.safety == "unkeyed"
         if not is_retryable or could_apply_twice or time.monotonic() + pause >= self.deadline:
-            raise _verdict(failure, self._is_unknown, self._key) from (None if failure is error else error)
+            raise self._verdict(failure) from (None if failure is error else error)
         return pause
+
+    def _verdict(self, last: FailedAttempt) -> CallError:
+        problem, key = last.problem, self._key
+        code, metadata = (problem["code"], problem.get("metadata", {})) if problem else (None, {})
+        # An older gateway calls a partly paid transfer RETURNED.
+        if code == "PARTLY_PAID" or (code == "RETURNED" and metadata.get("paid_legs", metadata.get("returned_legs"))):
+            return PartlyPaidError(str(last), problem, key)
+        # The rejection of a whole batch is not the outcome of its items.
+        if code in REJECTIONS and not (self._batch and self._is_unknown):
+            return RejectedError(str(last), problem, key)
+        if self._is_unknown:
+            error = OutcomeUnknownError(f"the request may have been applied; the last attempt got {last}", problem, key)
+            error.outcomes = self._batch.outcomes if self._batch else ()
+            return error
+        if problem and not problem["retryable"]:
+            return RefusedError(str(last), problem, key)
+        return UnavailableError(str(last), problem, key)
 
     def _without_response(self, error: Exception) -> FailedAttempt:
         host = httpx.URL(self._gateways.urls[self._gateway]).netloc.decode()
@@ -185,19 +256,27 @@ def failure_of(response: httpx.Response, body: bytes) -> FailedAttempt:
     return FailedAttempt(message, may_have_applied=True, wait=wait)
 
 
-def _verdict(last: FailedAttempt, is_unknown: bool, key: str | None) -> CallError:
-    problem = last.problem
-    metadata = problem.get("metadata", {}) if problem else {}
-    # A lookup can name the returned legs without knowing whether there were others.
-    if problem and problem["code"] == "RETURNED" and metadata.get("paid_legs", metadata.get("returned_legs")):
-        return PartlyPaidError(str(last), problem, key)
-    if problem and problem["code"] in REJECTIONS:
-        return RejectedError(str(last), problem, key)
-    if is_unknown:
-        return OutcomeUnknownError(f"the request may have been applied; the last attempt got {last}", problem, key)
-    if problem and not problem["retryable"]:
-        return RefusedError(str(last), problem, key)
-    return UnavailableError(str(last), problem, key)
+def _refuse_repetition(earlier_key: str | None) -> None:
+    if earlier_key is None:
+        return
+    detail = (
+        f"not sent, because an identical payment with the key {earlier_key} has an unknown outcome; "
+        "pass that as idempotency_key to resume it, or a new key to pay again"
+    )
+    problem = {"code": "MISSING_KEY", "detail": detail, "retryable": False, "metadata": {"earlier_key": earlier_key}}
+    raise RefusedError(f"MISSING_KEY: {detail}", cast(Problem, problem))
+
+
+def _is_exposed(url: str) -> bool:
+    """Whether what is sent there leaves this machine without TLS."""
+    if url.startswith("https:"):
+        return False
+    host = httpx.URL(url).host
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host != "localhost"
+    return not (address.is_loopback or address.is_unspecified)
 
 
 def pauses() -> Iterator[float]:

@@ -23,6 +23,7 @@ class Client(Operations):
     `urls` are the cluster's gateways. The client stays with one until that fails, and then moves to the next.
     `timeout` bounds a call with all its retries, and `attempt_timeout` one request. Both are in seconds.
     `tenant` is the tenant that an operator's key acts for. `tls` supplies a private CA or a client certificate.
+    `plaintext` lets `api_key` go to another machine without TLS.
     """
 
     def __init__(
@@ -34,9 +35,11 @@ class Client(Operations):
         timeout: float = TIMEOUT,
         attempt_timeout: float = ATTEMPT_TIMEOUT,
         tls: ssl.SSLContext | None = None,
+        plaintext: bool = False,
     ) -> None:
         self._connections = Connections(tls)
-        super().__init__(Transport(self._connections, Gateways(urls, api_key, tenant, timeout, attempt_timeout)))
+        gateways = Gateways(urls, api_key, tenant, timeout, attempt_timeout, plaintext)
+        super().__init__(Transport(self._connections, gateways))
 
     def close(self) -> None:
         """Close this process's connections."""
@@ -50,10 +53,7 @@ class Client(Operations):
 
 
 class AsyncClient(AsyncOperations):
-    """`Client` for asyncio, with the same settings, methods, retries and errors. Tasks may share it.
-
-    A cancelled write may have been applied. Pass your own `idempotency_key`, so that you can send it again.
-    """
+    """`Client` for asyncio, with the same settings, methods, retries and errors. Tasks may share it."""
 
     def __init__(
         self,
@@ -64,9 +64,11 @@ class AsyncClient(AsyncOperations):
         timeout: float = TIMEOUT,
         attempt_timeout: float = ATTEMPT_TIMEOUT,
         tls: ssl.SSLContext | None = None,
+        plaintext: bool = False,
     ) -> None:
         self._connections = AsyncConnections(tls)
-        super().__init__(AsyncTransport(self._connections, Gateways(urls, api_key, tenant, timeout, attempt_timeout)))
+        gateways = Gateways(urls, api_key, tenant, timeout, attempt_timeout, plaintext)
+        super().__init__(AsyncTransport(self._connections, gateways))
 
     async def aclose(self) -> None:
         """Close the running event loop's connections."""

@@ -1,8 +1,9 @@
 """Errors. The class of a failed call says whether money may have moved, and so what to do next."""
 
+from collections.abc import Sequence
 from itertools import zip_longest
 
-from .models import Problem
+from .models import Outcome, Problem
 
 
 class PaycoreError(Exception):
@@ -24,13 +25,10 @@ class CallError(PaycoreError):
 
 
 class RejectedError(CallError):
-    """The ledger rejected the request. This is final for its key: fix the cause, and use a new key.
-
-    The exception is a multi-leg transfer with the code `RETURNED`: catch `PartlyPaidError` first.
-    """
+    """The ledger rejected the request. This is final for its key: fix the cause, and use a new key."""
 
 
-class PartlyPaidError(RejectedError):
+class PartlyPaidError(CallError):
     """Some legs of a multi-leg transfer came back, and the others stay paid. Send only the returned legs again.
 
     `returned_legs` maps each one's index in the request to its error code, and `paid_legs` has the other indexes.
@@ -53,6 +51,11 @@ def _items(text: str | None) -> list[str]:
 class RefusedError(CallError):
     """The request is invalid, is not allowed, or names an unknown alias, table or outcome. Its key is not used up."""
 
+    @property
+    def earlier_key(self) -> str | None:
+        """The key of an identical payment whose outcome is unknown, if this one was refused for that."""
+        return self.problem.get("metadata", {}).get("earlier_key") if self.problem else None
+
 
 class UnavailableError(CallError):
     """The time ran out or TLS failed, and this call applied nothing. Send it again later, with the same key."""
@@ -61,8 +64,11 @@ class UnavailableError(CallError):
 class OutcomeUnknownError(CallError):
     """The request may have been applied. Send it again with `idempotency_key` until it succeeds or is rejected.
 
-    `problem` and `code` are those of the last attempt.
+    `problem` and `code` are those of the last attempt. For a batch or a payroll, `outcomes` has each item's latest, if
+    any attempt was answered.
     """
+
+    outcomes: Sequence[Outcome] = ()
 
 
 class WebhookError(PaycoreError):

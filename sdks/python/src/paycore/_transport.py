@@ -49,15 +49,16 @@ class Transport:
         if call.signing:
             call.attach(call.signing.header(call.signing.ask()))
         http = self._connections.pool()
-        while True:
-            try:
-                sent, end = call.next_attempt(http)
-                response = http.send(sent, stream=True)
-                if response.is_success:
-                    return receive(response, end)
-                raise failure_of(response, _read(response, end))
-            except ATTEMPT_ERRORS as error:
-                time.sleep(call.pause_after(error))
+        with call:
+            while True:
+                try:
+                    sent, end = call.next_attempt(http)
+                    response = http.send(sent, stream=True)
+                    if response.is_success:
+                        return call.accept(receive(response, end))
+                    raise failure_of(response, _read(response, end))
+                except ATTEMPT_ERRORS as error:
+                    time.sleep(call.pause_after(error))
 
 
 def _read(response: httpx.Response, end: float) -> bytes:

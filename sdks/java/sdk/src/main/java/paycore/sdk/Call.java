@@ -2,14 +2,11 @@ package paycore.sdk;
 
 import com.google.protobuf.Message;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
-import paycore.v1.PaymentsOuterClass.Failed;
-import paycore.v1.PaymentsOuterClass.Outcome;
 
 /** Sends an operation until it has an outcome, or its timeout passes. One attempt is under way at a time. */
 final class Call<R extends Message> implements Gateway.Reply<R> {
@@ -17,12 +14,14 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
   private static final int MESSAGE_BYTES_MAX = 4 << 20;
 
   private final Gateways gateways;
-  private final Operation<R> operation;
   private final BiConsumer<Future<?>, Runnable> completer;
   private final Retries retries;
   private final int bytes;
-  private final CompletableFuture<R> result = new CompletableFuture<>();
+  private final Answer<R> result;
+  /** Null for any other operation. */
+  private final Batch batch;
   private final AtomicBoolean isFinished = new AtomicBoolean();
+  private volatile Operation<R> operation;
   private volatile boolean mayBeApplied;
 
   private Call(Gateways gateways, Operation<R> operation, Duration timeout, BiConsumer<Future<?>, Runnable> completer) {
@@ -31,18 +30,24 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
     this.completer = completer;
     retries = new Retries(gateways, timeout);
     bytes = operation.single().request().getSerializedSize();
+    result = new Answer<>(gateways.unanswered(), operation.payment());
+    batch = operation.repetition() == Repetition.BATCH ? new Batch(operation.single().request()) : null;
   }
 
   /** Waits for room among the calls in flight, and starts one. {@code completer} completes the future. */
   static <R extends Message> CompletableFuture<R> start(
       Gateways gateways, Operation<R> operation, Duration timeout, BiConsumer<Future<?>, Runnable> completer) {
     Call<R> call = new Call<>(gateways, operation, timeout, completer);
+    Optional<Fault> repetition = gateways.unanswered().check(operation.payment());
+    if (repetition.isPresent()) {
+      return CompletableFuture.failedFuture(repetition.get().toException(null));
+    }
     Optional<Fault> refusal = call.bytes > MESSAGE_BYTES_MAX
         ? Optional.of(Fault.of(Fault.Kind.REFUSED, "BODY_TOO_LARGE", "the request has " + call.bytes + " bytes; send at most 4 MiB", null))
         : operation.hasBrokenKey()
         ? Optional.of(Fault.of(Fault.Kind.REFUSED, "INVALID_FIELD", "idempotency_key has a lone surrogate; use whole characters", null))
         : gateways.admission().enter(call.bytes, call.retries.deadline());
-    refusal.ifPresentOrElse(fault -> call.result.completeExceptionally(fault.toException(operation.key())), call::attempt);
+    refusal.ifPresentOrElse(fault -> call.result.fail(fault.toException(operation.key())), call::attempt);
     return call.result;
   }
 
@@ -62,13 +67,30 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
 
   @Override
   public void succeed(R response) {
-    R answer = mayBeApplied && operation.repetition() == Repetition.BATCH ? doubtFailures(response) : response;
-    finish(() -> result.complete(answer));
+    Optional<Fault> open = batch == null ? Optional.empty() : batch.take(response);
+    if (open.isEmpty()) {
+      R answer = batch == null ? response : batch.whole(response);
+      finish(() -> result.succeed(answer));
+      return;
+    }
+    // The other items may have been applied.
+    mayBeApplied = true;
+    operation = operation.with(batch.rest());
+    retry(open.get());
   }
 
   @Override
   public void fail(Fault fault) {
-    mayBeApplied |= fault.kind() == Fault.Kind.UNKNOWN;
+    if (fault.kind() == Fault.Kind.UNKNOWN) {
+      mayBeApplied = true;
+      if (batch != null) {
+        batch.loseAnswer();
+      }
+    }
+    retry(fault);
+  }
+
+  private void retry(Fault fault) {
     Optional<Duration> pause = retries.pauseAfter(fault);
     if (pause.isEmpty() || mayBeApplied && operation.repetition() == Repetition.ONCE) {
       giveUp(fault);
@@ -81,9 +103,18 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
     // The rejection of a whole batch is not the outcome of its items.
     boolean isOutcome = last.kind() == Fault.Kind.REJECTED && operation.repetition() != Repetition.BATCH;
     Fault fault = operation.repetition() == Repetition.READ ? last.withoutDoubt() : mayBeApplied && !isOutcome ? last.afterUnknown() : last;
-    boolean isPartlyPaid = fault.kind() == Fault.Kind.REJECTED && fault.code().equals("RETURNED") && operation.hasLegs();
-    finish(() -> result.completeExceptionally(
-        isPartlyPaid ? new PartlyPaidException(fault, operation.key()) : fault.toException(operation.key())));
+    PaycoreException error = exception(fault);
+    finish(() -> result.fail(error));
+  }
+
+  private PaycoreException exception(Fault fault) {
+    if (fault.kind() == Fault.Kind.REJECTED && PartlyPaidException.describes(fault, operation.hasLegs())) {
+      return new PartlyPaidException(fault, operation.key());
+    }
+    if (fault.kind() == Fault.Kind.UNKNOWN && batch != null) {
+      return new OutcomeUnknownException(fault, null, batch.outcomes());
+    }
+    return fault.toException(operation.key());
   }
 
   private void finish(Runnable completion) {
@@ -92,18 +123,5 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
       completer.accept(result, completion);
       gateways.admission().leave(bytes);
     }
-  }
-
-  /** An item that failed in a resent batch may have been applied by the first. */
-  private static <R extends Message> R doubtFailures(R response) {
-    List<Outcome> outcomes = ((List<?>) Fields.get(response, "outcomes")).stream().map(Outcome.class::cast).map(outcome -> {
-      if (!outcome.hasFailed()) {
-        return outcome;
-      }
-      String message = Fault.ofOutcome(outcome).afterUnknown().message();
-      Failed.Builder unknown = Failed.newBuilder().setCode(Fault.OUTCOME_UNKNOWN).setMessage(message);
-      return Outcome.newBuilder().setFailed(unknown.setOutcomeUnknown(true).setRetryable(true)).build();
-    }).toList();
-    return Fields.with(response, "outcomes", outcomes);
   }
 }

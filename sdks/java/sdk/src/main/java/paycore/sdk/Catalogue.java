@@ -21,7 +21,7 @@ final class Catalogue {
   /** The cells are the code, its kind, the gRPC, HTTP and exit codes, whether to retry, and the wait in milliseconds. */
   private static Entry parse(String[] cells) {
     Fault.Kind kind = switch (cells[1]) {
-      case "Rejection" -> Fault.Kind.REJECTED;
+      case "Rejection", "PartlyPaid" -> Fault.Kind.REJECTED;
       case "Refusal" -> Fault.Kind.REFUSED;
       case "NotProposed" -> Boolean.parseBoolean(cells[5]) ? Fault.Kind.NOT_APPLIED : Fault.Kind.REFUSED;
       case "Unknown" -> Fault.Kind.UNKNOWN;

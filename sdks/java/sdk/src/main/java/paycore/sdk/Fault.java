@@ -75,8 +75,8 @@ record Fault(
 
   /** The fault of an outcome that is not {@code posted}. */
   static Fault ofOutcome(Outcome outcome) {
-    if (outcome.hasRejected()) {
-      var rejected = outcome.getRejected();
+    if (outcome.hasRejected() || outcome.hasPartlyPaid()) {
+      var rejected = outcome.hasRejected() ? outcome.getRejected() : outcome.getPartlyPaid();
       Map<String, String> metadata = new HashMap<>(rejected.getMetadataMap());
       if (rejected.getReplayed()) {
         metadata.put(REPLAYED, "true");
@@ -149,11 +149,10 @@ record Fault(
 
   PaycoreException toException(String key) {
     return switch (kind) {
-      case REJECTED ->
-          metadata.containsKey(PartlyPaidException.RETURNED_LEGS) ? new PartlyPaidException(this, key) : new RejectedException(this, key);
+      case REJECTED -> PartlyPaidException.describes(this, false) ? new PartlyPaidException(this, key) : new RejectedException(this, key);
       case REFUSED -> new RefusedException(this, key);
       case NOT_APPLIED -> new UnavailableException(this, key);
-      case UNKNOWN -> new OutcomeUnknownException(this, key);
+      case UNKNOWN -> new OutcomeUnknownException(this, key, List.of());
     };
   }
 }

@@ -12,6 +12,7 @@ import java.util.function.Function;
 final class Gateways {
   private final Timer timer = new Timer();
   private final Admission admission = new Admission();
+  private final Unanswered unanswered = new Unanswered();
   private final AtomicInteger current = new AtomicInteger();
   private final List<Gateway> all;
 
@@ -25,6 +26,10 @@ final class Gateways {
 
   Admission admission() {
     return admission;
+  }
+
+  Unanswered unanswered() {
+    return unanswered;
   }
 
   int size() {

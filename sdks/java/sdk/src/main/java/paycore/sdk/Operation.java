@@ -22,8 +22,9 @@ import paycore.v1.SignedCallsOuterClass.SignedRequest;
  * @param key the idempotency key, or null
  * @param single the request as a gRPC call of its own
  * @param framed the request as an item of a frame, or null if it cannot be one
+ * @param payment null unless the request moves money again under each new key
  */
-record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, Framed framed) {
+record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, Framed framed, Unanswered.Payment payment) {
   /** A larger request gains nothing from a frame. With this bound, a frame and its last request stay under 4 MiB. */
   private static final int FRAMED_BYTES_MAX = 64 << 10;
 
@@ -38,7 +39,12 @@ record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, F
   private static final int FIRST_COMMANDS_MAX = Request.RETURN_OFFER_FIELD_NUMBER;
 
   record Single<Q extends Message, W, R>(
-      MethodDescriptor<Q, W> method, Q request, Metadata headers, Set<String> additions, Function<W, R> decode) {}
+      MethodDescriptor<Q, W> method, Q request, Metadata headers, Set<String> additions, Function<W, R> decode) {
+    @SuppressWarnings("unchecked") // A part of a batch has the batch's class.
+    Single<Q, W, R> with(Message part) {
+      return new Single<>(method, (Q) part, headers, additions, decode);
+    }
+  }
 
   record Framed(Request request, Set<String> additions) {}
 
@@ -57,20 +63,26 @@ record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, F
         request = Fields.with(given, Repetition.KEY_FIELD, key);
       }
     }
+    Unanswered.Payment payment = Unanswered.Payment.of(method, given, key);
     Metadata headers = settings.headers();
     Set<String> additions = Additions.of(request, headers);
     // A session has one set of headers for all its frames.
     boolean fitsFrame = COMMANDS.containsKey(type) && headers.keys().isEmpty() && request.getSerializedSize() <= FRAMED_BYTES_MAX;
     if (settings.device() == null || key == null) {
       Framed framed = fitsFrame ? frame(COMMANDS.get(type), request, additions) : null;
-      return new Operation<>(repetition, key, new Single<>(method, request, headers, additions, response -> response), framed);
+      return new Operation<>(repetition, key, new Single<>(method, request, headers, additions, response -> response), framed, payment);
     }
     SignedRequest signed = settings.device().sign("/" + method.getFullMethodName(), request.toByteString());
     FieldDescriptor command = Request.getDescriptor().findFieldByNumber(Request.SIGNED_FIELD_NUMBER);
     Framed framed = fitsFrame && SIGNED_IN_FRAMES.contains(method.getBareMethodName()) ? frame(command, signed, additions) : null;
     Single<?, ?, R> single = new Single<>(
         SignedCallsGrpc.getSendSignedMethod(), signed, headers, additions, answer -> method.parseResponse(answer.getResponse().newInput()));
-    return new Operation<>(repetition, key, single, framed);
+    return new Operation<>(repetition, key, single, framed, payment);
+  }
+
+  /** This batch with only some of its items. */
+  Operation<R> with(Message part) {
+    return new Operation<>(repetition, key, single.with(part), framed, payment);
   }
 
   /** An older gateway names only a mask of returned legs, which can look like that of a single transfer. */

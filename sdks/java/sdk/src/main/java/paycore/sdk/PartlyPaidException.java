@@ -5,13 +5,25 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /** Some legs of a multi-leg transfer came back. <b>The others stay paid</b>, so resend only the returned legs, with a new key. */
-public final class PartlyPaidException extends RejectedException {
-  static final String RETURNED_LEGS = "returned_legs";
-
+public final class PartlyPaidException extends PaycoreException {
+  private static final String RETURNED_LEGS = "returned_legs";
+  private static final String PAID_LEGS = "paid_legs";
   private static final long serialVersionUID = 1L;
 
   PartlyPaidException(Fault fault, String idempotencyKey) {
     super(fault, idempotencyKey);
+  }
+
+  /** An older gateway calls a partly paid transfer {@code RETURNED}. {@code hasLegs} is true if the request is known to have several. */
+  static boolean describes(Fault fault, boolean hasLegs) {
+    String paid = fault.metadata().get(PAID_LEGS);
+    boolean mayHavePaid = paid == null ? hasLegs || fault.metadata().containsKey(RETURNED_LEGS) : !paid.isEmpty();
+    return fault.code().equals("PARTLY_PAID") || fault.code().equals("RETURNED") && mayHavePaid;
+  }
+
+  /** Whether this is the stored outcome of an earlier request with the same key. */
+  public boolean isReplayed() {
+    return metadata().containsKey(Fault.REPLAYED);
   }
 
   /** The indexes of the returned legs in the request, from 0. */

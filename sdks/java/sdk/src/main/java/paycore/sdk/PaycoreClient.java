@@ -8,6 +8,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.file.Path;
@@ -32,8 +33,8 @@ import java.util.stream.StreamSupport;
  * }
  * }</pre>
  *
- * <p>A write without an idempotency key gets a new one, which all its retries carry. <b>Calling again without a key is a new
- * payment.</b> To survive a restart, store your own key first, and set it in the request.
+ * <p>A write without an idempotency key gets a new one, which all its retries carry. While such a payment has an unknown outcome,
+ * an identical one without a key is refused. To survive a restart, store your own key first, and set it in the request.
  */
 public final class PaycoreClient implements AutoCloseable {
   private final Gateways gateways;
@@ -141,10 +142,12 @@ public final class PaycoreClient implements AutoCloseable {
   /** The settings of a new client. */
   public static final class Builder {
     private final List<URI> urls;
-    // Without this header, lists leave out the rows in a tenant's own assets.
+    // Without this header, an older gateway's lists leave out the rows in a tenant's own assets.
     private Metadata credentials = Settings.with(new Metadata(), "paycore-assets", "1");
     private Duration timeout = Duration.ofSeconds(30);
     private ChannelCredentials tls;
+    private boolean hasKey;
+    private boolean allowsPlaintext;
 
     private Builder(String... urls) {
       this.urls = Arrays.stream(String.join(",", urls).split(",", -1)).map(String::strip).map(Builder::parse).toList();
@@ -153,6 +156,13 @@ public final class PaycoreClient implements AutoCloseable {
     /** Sends an API key, a customer session or a merchant key with every call. */
     public Builder apiKey(String key) {
       credentials = Settings.with(credentials, "authorization", "Bearer " + Objects.requireNonNull(key, "key"));
+      hasKey = true;
+      return this;
+    }
+
+    /** Lets the key go to another machine without TLS. */
+    public Builder plaintext() {
+      allowsPlaintext = true;
       return this;
     }
 
@@ -190,11 +200,24 @@ public final class PaycoreClient implements AutoCloseable {
         if (tls != null && url.getScheme().equals("http")) {
           throw new IllegalArgumentException(url + " would not use the TLS settings; write https://");
         }
+        if (hasKey && !allowsPlaintext && url.getScheme().equals("http") && !isLocal(url.getHost())) {
+          throw new IllegalArgumentException(url + " would get the key without TLS; write https://, or call plaintext()");
+        }
       }
       ChannelCredentials secure = tls == null ? TlsChannelCredentials.create() : tls;
       ChannelCredentials plain = InsecureChannelCredentials.create();
       Gateways gateways = new Gateways(urls, url -> url.getScheme().equals("https") ? secure : plain, credentials);
       return new PaycoreClient(gateways, new Completer(), credentials, settings, false);
+    }
+
+    /** Looks up no name. A host with an underscore is null. */
+    private static boolean isLocal(String host) {
+      try {
+        InetAddress address = InetAddress.ofLiteral(Objects.requireNonNullElse(host, ""));
+        return address.isLoopbackAddress() || address.isAnyLocalAddress();
+      } catch (IllegalArgumentException isName) {
+        return "localhost".equalsIgnoreCase(host);
+      }
     }
 
     private static URI parse(String url) {

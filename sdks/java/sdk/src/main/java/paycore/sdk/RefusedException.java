@@ -3,6 +3,7 @@ package paycore.sdk;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import paycore.v1.PaymentsOuterClass.FieldViolation;
 
 /**
@@ -18,6 +19,11 @@ public final class RefusedException extends PaycoreException {
   RefusedException(Fault fault, String idempotencyKey) {
     super(fault, idempotencyKey);
     violations = new ArrayList<>(fault.violations());
+  }
+
+  /** The key of an identical payment whose outcome is unknown, if this one was refused for that. */
+  public Optional<String> earlierKey() {
+    return Optional.ofNullable(metadata().get(Unanswered.EARLIER_KEY));
   }
 
   /** The invalid fields, if any. */

@@ -5,7 +5,7 @@ package paycore.sdk;
  *
  * <p>After {@code KEY_REUSED} or {@code KEY_TOO_OLD}, an earlier request with this key may have moved money.
  */
-public sealed class RejectedException extends PaycoreException permits PartlyPaidException {
+public final class RejectedException extends PaycoreException {
   private static final long serialVersionUID = 1L;
 
   RejectedException(Fault fault, String idempotencyKey) {

@@ -109,6 +109,16 @@ class ClientTest extends FakeCluster {
     assertThrows(IllegalArgumentException.class, () -> PaycoreClient.builder("https://paycore_demo:7100"));
   }
 
+  /** These clients are never called. */
+  @Test
+  void aKeyLeavesTheMachineOnlyWithTls() {
+    for (String url : List.of("http://gateway.invalid:1", "http://127.0.0.1:1,http://192.0.2.1:1", "http://a_b.invalid:1")) {
+      assertThrows(IllegalArgumentException.class, () -> PaycoreClient.builder(url).apiKey("pk_1").build());
+      PaycoreClient.builder(url).apiKey("pk_1").plaintext().build().close();
+    }
+    PaycoreClient.builder("http://localhost:1,http://[::1]:1,https://gateway.invalid:1").apiKey("pk_1").build().close();
+  }
+
   @Test
   void aHeaderCannotReplaceTheCredentials() {
     try (PaycoreClient client = PaycoreClient.builder(first.url()).apiKey("pk_test").tenant(7).build()) {

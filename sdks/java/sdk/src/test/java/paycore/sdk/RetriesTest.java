@@ -1,5 +1,6 @@
 package paycore.sdk;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -12,7 +13,11 @@ import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.ThrowingConsumer;
 import paycore.v1.DirectoryGrpc;
 import paycore.v1.DirectoryOuterClass.CreateApiKeyRequest;
 import paycore.v1.PaymentsGrpc;
@@ -99,8 +104,8 @@ class RetriesTest extends FakeCluster {
   @Test
   void returnedLegsAreNamed() throws Exception {
     var call = client(first).callAsync(TRANSFER, transfer("k"));
-    Rejected.Builder returned = Rejected.newBuilder().setCode("RETURNED").putMetadata("returned_legs", "0,2");
-    first.nextFrame().answerAll(Outcome.newBuilder().setRejected(returned).build());
+    Rejected.Builder returned = Rejected.newBuilder().setCode("PARTLY_PAID").putMetadata("returned_legs", "0,2");
+    first.nextFrame().answerAll(Outcome.newBuilder().setPartlyPaid(returned).build());
     assertEquals(List.of(0, 2), failure(PartlyPaidException.class, call).returnedLegs());
   }
 
@@ -162,7 +167,7 @@ class RetriesTest extends FakeCluster {
     PaycoreClient client = client(first);
     var call = client.callAsync(method, SubmitBatchRequest.getDefaultInstance());
     first.next(method).cut();
-    first.next(method).respond(SubmitBatchResponse.newBuilder().addOutcomes(POSTED).addOutcomes(failed("NO_LEADER", true)).build());
+    first.next(method).respond(SubmitBatchResponse.newBuilder().addOutcomes(POSTED).addOutcomes(failed("FORBIDDEN", false)).build());
     assertEquals(POSTED, call.get().getOutcomes(0));
     assertTrue(call.get().getOutcomes(1).getFailed().getOutcomeUnknown());
 
@@ -170,6 +175,46 @@ class RetriesTest extends FakeCluster {
     first.next(method).cut();
     first.next(method).fail(coded(Code.NOT_FOUND, "ACCOUNT_NOT_FOUND"));
     failure(OutcomeUnknownException.class, call);
+  }
+
+  @Test
+  void theFailedItemsOfABatchAreResent() throws Exception {
+    var method = PaymentsGrpc.getSubmitBatchMethod();
+    var batch = SubmitBatchRequest.newBuilder();
+    List.of("a", "b").forEach(key -> batch.addRequestsBuilder().setTransfer(transfer(key)));
+    var inPart = SubmitBatchResponse.newBuilder().addOutcomes(POSTED).addOutcomes(failed("NO_LEADER", true)).build();
+    PaycoreClient client = client(first);
+    var call = client.callAsync(method, batch.build());
+    first.next(method).respond(inPart);
+    var rest = first.next(method);
+    assertEquals(List.of(batch.getRequests(1)), rest.request(method).getRequestsList());
+    rest.respond(SubmitBatchResponse.newBuilder().addOutcomes(POSTED).build());
+    assertEquals(List.of(POSTED, POSTED), call.get().getOutcomesList());
+
+    call = client.callAsync(method, batch.build());
+    first.next(method).respond(inPart);
+    first.next(method).fail(coded(Code.NOT_FOUND, "ACCOUNT_NOT_FOUND"));
+    assertEquals(inPart.getOutcomesList(), failure(OutcomeUnknownException.class, call).outcomes());
+  }
+
+  @Test
+  void aPaymentThatWasGivenUpIsNotMadeAgainWithoutAKey() throws Exception {
+    PaycoreClient client = singly(client(first));
+    List<ThrowingConsumer<CompletableFuture<?>>> ways = List.of(
+        call -> call.cancel(false),
+        call -> call.orTimeout(1, TimeUnit.MILLISECONDS).handle((_, error) -> error).get(),
+        call -> assertThrows(TimeoutException.class, () -> call.get(1, TimeUnit.MILLISECONDS)));
+    for (var giveUp : ways) {
+      var call = client.callAsync(TRANSFER, transfer(""));
+      var sent = first.next(TRANSFER);
+      assertDoesNotThrow(() -> giveUp.accept(call));
+      sent.respond(POSTED.getPosted());
+      String key = failure(RefusedException.class, client.callAsync(TRANSFER, transfer(""))).earlierKey().orElseThrow();
+      assertEquals(sent.request(TRANSFER).getIdempotencyKey(), key);
+      var resumed = client.callAsync(TRANSFER, transfer(key));
+      first.next(TRANSFER).respond(POSTED.getPosted());
+      resumed.get();
+    }
   }
 
   @Test
