@@ -54,7 +54,7 @@ const (
 	CodeNotFrozen = "NOT_FROZEN"
 	// Check that every field is within its documented range.
 	CodeInvalidCommand = "INVALID_COMMAND"
-	// The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice.
+	// The payee could not be credited, so the money was returned to the payer. Fix the cause, then retry with a new idempotency key.
 	CodeReturned = "RETURNED"
 	// Use a later effective time and a new idempotency key. A table must be published or withdrawn at least one hour before it takes effect.
 	CodeTableTooSoon = "TABLE_TOO_SOON"
@@ -354,7 +354,7 @@ const (
 	CodeBirthDateNeeded = "BIRTH_DATE_NEEDED"
 	// If the date of birth is wrong, correct birth_date in the customer's identity.
 	CodeBorrowerUnderAge = "BORROWER_UNDER_AGE"
-	// Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets.
+	// Pay from the wallet, or draw the amount first. A shop needs an account with none of these, or one with buckets.
 	CodePayeeNotMerchant = "PAYEE_NOT_MERCHANT"
 	// Agree any further return with the merchant.
 	CodeReturnAlreadyRequested = "RETURN_ALREADY_REQUESTED"
@@ -402,6 +402,22 @@ const (
 	CodeScheduleConflict = "SCHEDULE_CONFLICT"
 	// Read the line's cases. If a second one is meant, send another amount or wait until `until`, with a new idempotency key.
 	CodeCorrectionRepeated = "CORRECTION_REPEATED"
+	// Uphold or reject the line's disputes, then use a new idempotency key.
+	CodeDisputeOpen = "DISPUTE_OPEN"
+	// Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key.
+	CodeRotationInProgress = "ROTATION_IN_PROGRESS"
+	// Send the header for the new URL, or `clear_header`, with a new idempotency key.
+	CodeHeaderOmitted = "HEADER_OMITTED"
+	// Wait until that repayment has ended, read the bill again, and use a new idempotency key.
+	CodeRepaymentInProgress = "REPAYMENT_IN_PROGRESS"
+	// Have the operator name the currency in the table `limit_currencies`. Then use a new idempotency key.
+	CodeCurrencyWithoutLimits = "CURRENCY_WITHOUT_LIMITS"
+	// Verify or unbind them (`paycore card verify`). If you have verified the holder yourself, set `keep_unverified_cards`. The idempotency key stays free.
+	CodeUnverifiedCards = "UNVERIFIED_CARDS"
+	// Read the table again, and send a request that is based on it. The idempotency key stays free.
+	CodeTableChanged = "TABLE_CHANGED"
+	// The legs in `paid_legs` are paid, and those in `returned_legs` came back. Fix the cause, then send only the returned legs, with a new idempotency key.
+	CodePartlyPaid = "PARTLY_PAID"
 	// Correct the fields listed in the error and send the request again.
 	CodeInvalidField = "INVALID_FIELD"
 	// Add an idempotency key to the request. Generate a UUIDv7 once and send it with every retry.
@@ -722,6 +738,14 @@ var catalogue = map[string]entry{
 	CodePaymentInProgress:      {rejected, 0},
 	CodeScheduleConflict:       {rejected, 0},
 	CodeCorrectionRepeated:     {rejected, 0},
+	CodeDisputeOpen:            {rejected, 0},
+	CodeRotationInProgress:     {rejected, 0},
+	CodeHeaderOmitted:          {rejected, 0},
+	CodeRepaymentInProgress:    {rejected, 0},
+	CodeCurrencyWithoutLimits:  {rejected, 0},
+	CodeUnverifiedCards:        {rejected, 0},
+	CodeTableChanged:           {rejected, 0},
+	CodePartlyPaid:             {rejected, 0},
 	CodeInvalidField:           {refused, 0},
 	CodeMissingKey:             {refused, 0},
 	CodeBatchTooLarge:          {refused, 0},
@@ -804,6 +828,7 @@ var additions = map[string]bool{
 	"paycore.v1.CreateChargeRequest.metadata":                           true,
 	"paycore.v1.CreateChargeRequest.ttl":                                true,
 	"paycore.v1.CreateCustomerSessionRequest.can_set_first_password":    true,
+	"paycore.v1.CreateCustomerSessionRequest.route":                     true,
 	"paycore.v1.CreateEnvelopeRequest.greeting":                         true,
 	"paycore.v1.CreateEnvelopeRequest.metadata":                         true,
 	"paycore.v1.CreatePaymentCodeRequest.credit_product":                true,
@@ -816,6 +841,7 @@ var additions = map[string]bool{
 	"paycore.v1.CreditOperation.refuse_restructuring":                   true,
 	"paycore.v1.CreditOperation.request_restructuring":                  true,
 	"paycore.v1.CreditOperation.set_terms":                              true,
+	"paycore.v1.DownloadPersonalDataRequest.internal":                   true,
 	"paycore.v1.LegPost.credit_account":                                 true,
 	"paycore.v1.LegPost.debit_account":                                  true,
 	"paycore.v1.LegReversal.credit_account":                             true,
@@ -850,6 +876,9 @@ var additions = map[string]bool{
 	"paycore.v1.RequestCreditRestructuringRequest.cost_max_minor":       true,
 	"paycore.v1.ReverseTransactionRequest.debt_account":                 true,
 	"paycore.v1.ReverseTransferRequest.value_date":                      true,
+	"paycore.v1.RevokeApiKeyRequest.credentials":                        true,
+	"paycore.v1.RotateEndpointSecretRequest.revoke_old_keys":            true,
+	"paycore.v1.RotateTenantEndpointSecretRequest.revoke_old_keys":      true,
 	"paycore.v1.SessionRequest.reads":                                   true,
 	"paycore.v1.SetAutopayRequest.password":                             true,
 	"paycore.v1.SetCreditAutopayRequest.password":                       true,
@@ -866,4 +895,32 @@ var additions = map[string]bool{
 	"paycore.v1.TransferRequest.memo":                                   true,
 	"paycore.v1.TransferRequest.metadata":                               true,
 	"paycore.v1.TransferRequest.value_date":                             true,
+}
+
+var payingMethods = map[string]bool{
+	"ConvertCredit":          true,
+	"CorrectCredit":          true,
+	"CreateEnvelope":         true,
+	"CreateOffer":            true,
+	"CreateRepayment":        true,
+	"CreateTopUp":            true,
+	"CreateTransaction":      true,
+	"CreateTransferReversal": true,
+	"CreateWithdrawal":       true,
+	"DrawCredit":             true,
+	"MultiTransfer":          true,
+	"OpenAccount":            true,
+	"Pay":                    true,
+	"PayOutIncome":           true,
+	"PayWithCredit":          true,
+	"PlaceHold":              true,
+	"PostHold":               true,
+	"PrepayCreditPlan":       true,
+	"RefundCharge":           true,
+	"RefundCreditPurchase":   true,
+	"RepayCredit":            true,
+	"ReturnShare":            true,
+	"ReverseTransaction":     true,
+	"ShareCharge":            true,
+	"Transfer":               true,
 }

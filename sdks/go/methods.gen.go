@@ -48,7 +48,7 @@ func (c *Client) ReleaseUnclaimed(ctx context.Context, request *v1.ReleaseUnclai
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Admin/ReleaseUnclaimed", keyed, request, options...)
 }
 
-// SetAccountMetadata replaces all of an open account's metadata. Its memo stays.
+// SetAccountMetadata sets an open account's metadata. Its memo stays.
 func (c *Client) SetAccountMetadata(ctx context.Context, request *v1.SetAccountMetadataRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Annotations/SetAccountMetadata", keyed, request, options...)
 }
@@ -276,8 +276,8 @@ func (c *Client) Transfer(ctx context.Context, request *v1.TransferRequest, opti
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Payments/Transfer", keyed, request, options...)
 }
 
-// MultiTransfer posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
-// (`RETURNED`). The other legs stay paid, so resend only those in the error's `returned_legs`.
+// MultiTransfer posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded.
+// If others stay paid, the error is `PARTLY_PAID`, and lists `paid_legs` and `returned_legs`.
 func (c *Client) MultiTransfer(ctx context.Context, request *v1.MultiTransferRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Payments/MultiTransfer", keyed, request, options...)
 }
@@ -416,8 +416,9 @@ func (c *Client) GetPendingBalance(ctx context.Context, request *v1.GetPendingBa
 // Each row is a transfer with the idempotency key `payroll BATCH ID`, as in `paycore payroll`. The payer pays each id
 // in a batch once, however often and in whatever order rows are sent.
 //
-// The call fails with `INVALID_FIELD` and pays nothing unless every row is valid, the rows add up to `amount`, and
-// the payer can cover the rows that have no outcome yet. After those checks, each row has its own outcome. Resend
+// The call fails with `INVALID_FIELD` and pays nothing unless every row is valid, the rows add up to `amount`,
+// the payer can cover the rows that have no outcome yet, and no row repeats an earlier call's under a new id. After
+// those checks, each row has its own outcome. Resend
 // failed rows with the same ids; if they were rate limited, resend only those rows. Give a rejected row a new id,
 // unless its code is `KEY_REUSED`.
 func (c *Client) SubmitPayroll(ctx context.Context, request *v1.SubmitPayrollRequest) (*v1.SubmitPayrollResponse, error) {
@@ -1226,7 +1227,8 @@ func (c *Client) DecideAppeal(ctx context.Context, request *v1.DecideAppealReque
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Scores/DecideAppeal", keyed, request, options...)
 }
 
-// ProtectWallet switches protection on. The wallet cannot pay until it has a payment password.
+// ProtectWallet switches protection on. The wallet cannot pay until it has a payment password. An account whose own cards are not all
+// verified gets `UNVERIFIED_CARDS`.
 func (c *Client) ProtectWallet(ctx context.Context, request *v1.ProtectWalletRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Wallets/ProtectWallet", keyed, request, options...)
 }
@@ -1301,8 +1303,8 @@ func (c *Client) WatchEvents(ctx context.Context, request *v1.WatchEventsRequest
 	return follow[*v1.Event](ctx, c, "/paycore.v1.Events/WatchEvents", request, "after", "id")
 }
 
-// SetEndpoint creates or replaces an account's webhook endpoint. A new endpoint receives events from now on. A stopped one
-// also receives those that it missed.
+// SetEndpoint creates or changes an account's webhook endpoint, and keeps the settings that the request omits. A new endpoint receives
+// events from now on. A stopped one also receives those that it missed.
 func (c *Client) SetEndpoint(ctx context.Context, request *v1.SetEndpointRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Events/SetEndpoint", keyed, request, options...)
 }
@@ -1312,7 +1314,7 @@ func (c *Client) StopEndpoint(ctx context.Context, request *v1.StopEndpointReque
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Events/StopEndpoint", keyed, request, options...)
 }
 
-// RotateEndpointSecret rotates an endpoint's keys. The previous keys stay in use for 24 hours.
+// RotateEndpointSecret rotates an endpoint's keys. The previous keys stay in use for 24 hours, in which another rotation gets `ROTATION_IN_PROGRESS`.
 func (c *Client) RotateEndpointSecret(ctx context.Context, request *v1.RotateEndpointSecretRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Events/RotateEndpointSecret", keyed, request, options...)
 }
@@ -1514,7 +1516,7 @@ func (c *Client) IterTenantEvents(ctx context.Context, request *v1.ListTenantEve
 	return pages(ctx, c.ListTenantEvents, request, (*v1.ListTenantEventsResponse).GetEvents)
 }
 
-// DownloadPersonalData streams all that is kept about a wallet, as one JSON document. A customer session gets what its own reads would
+// DownloadPersonalData streams all that is kept about a wallet, as one JSON document. By default it has what the customer's own reads would
 // show. The document is valid JSON only with its last part.
 func (c *Client) DownloadPersonalData(ctx context.Context, request *v1.DownloadPersonalDataRequest) iter.Seq2[*v1.PersonalDataPart, error] {
 	return download[*v1.PersonalDataPart](ctx, c, "/paycore.v1.PersonalData/DownloadPersonalData", request)
@@ -1713,7 +1715,7 @@ func (c *Client) IterValuePostings(ctx context.Context, request *v1.ListValuePos
 	return pages(ctx, c.ListValuePostings, request, (*v1.ListPostingsResponse).GetPostings)
 }
 
-// ClosePeriod closes the tenant's books to back-dating through a day. An earlier day than before reopens the days after it.
+// ClosePeriod closes the tenant's books to back-dating through a day. An earlier day than before needs `reopen`.
 // Returns once every shard applies the change and no money of those days is in transit.
 func (c *Client) ClosePeriod(ctx context.Context, request *v1.ClosePeriodRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ValueDates/ClosePeriod", keyed, request, options...)

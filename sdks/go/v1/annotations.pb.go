@@ -30,8 +30,10 @@ type SetAccountMetadataRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The account: `accounts/acc_…`.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Up to 20 pairs, with at most 2,048 bytes of keys and values. Pairs that are not listed are removed.
-	Metadata      map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Up to 20 pairs, with at most 2,048 bytes of keys and values. Leaving out a key that the account has needs `remove_others`.
+	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Removes the pairs that are not listed.
+	RemoveOthers  bool `protobuf:"varint,4,opt,name=remove_others,json=removeOthers,proto3" json:"remove_others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -87,16 +89,24 @@ func (x *SetAccountMetadataRequest) GetMetadata() map[string]string {
 	return nil
 }
 
+func (x *SetAccountMetadataRequest) GetRemoveOthers() bool {
+	if x != nil {
+		return x.RemoveOthers
+	}
+	return false
+}
+
 var File_paycore_v1_annotations_proto protoreflect.FileDescriptor
 
 const file_paycore_v1_annotations_proto_rawDesc = "" +
 	"\n" +
 	"\x1cpaycore/v1/annotations.proto\x12\n" +
-	"paycore.v1\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xe6\x01\n" +
+	"paycore.v1\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\x8b\x02\n" +
 	"\x19SetAccountMetadataRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12O\n" +
-	"\bmetadata\x18\x03 \x03(\v23.paycore.v1.SetAccountMetadataRequest.MetadataEntryR\bmetadata\x1a;\n" +
+	"\bmetadata\x18\x03 \x03(\v23.paycore.v1.SetAccountMetadataRequest.MetadataEntryR\bmetadata\x12#\n" +
+	"\rremove_others\x18\x04 \x01(\bR\fremoveOthers\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012\x88\x01\n" +

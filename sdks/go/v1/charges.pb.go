@@ -1362,7 +1362,10 @@ type SubmitPayrollRequest struct {
 	// The control total. Must equal the sum of the rows in this request.
 	Amount *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	// 1 to 8,192 rows.
-	Rows          []*PayrollRow `protobuf:"bytes,4,rep,name=rows,proto3" json:"rows,omitempty"`
+	Rows []*PayrollRow `protobuf:"bytes,4,rep,name=rows,proto3" json:"rows,omitempty"`
+	// Pay a new id although the batch has sent its account the same amount under an id that this call lacks.
+	// Also pay rows that look like those of another batch.
+	AllowRepeats  bool `protobuf:"varint,5,opt,name=allow_repeats,json=allowRepeats,proto3" json:"allow_repeats,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1423,6 +1426,13 @@ func (x *SubmitPayrollRequest) GetRows() []*PayrollRow {
 		return x.Rows
 	}
 	return nil
+}
+
+func (x *SubmitPayrollRequest) GetAllowRepeats() bool {
+	if x != nil {
+		return x.AllowRepeats
+	}
+	return false
 }
 
 // One transfer of a payroll.
@@ -1655,13 +1665,14 @@ const file_paycore_v1_charges_proto_rawDesc = "" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\acharges\x18\x02 \x01(\rR\acharges\x123\n" +
 	"\apending\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\apending\x128\n" +
-	"\bposition\x18\x04 \x01(\v2\x14.paycore.v1.PositionB\x06\x8a\xb5\x18\x02\b\x01R\bposition\"\xe0\x01\n" +
+	"\bposition\x18\x04 \x01(\v2\x14.paycore.v1.PositionB\x06\x8a\xb5\x18\x02\b\x01R\bposition\"\x85\x02\n" +
 	"\x14SubmitPayrollRequest\x12+\n" +
 	"\rpayer_account\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\fpayerAccount\x12 \n" +
 	"\x05batch\x18\x02 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06\b\x01\x18\x01 @R\x05batch\x121\n" +
 	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x127\n" +
-	"\x04rows\x18\x04 \x03(\v2\x16.paycore.v1.PayrollRowB\v\x8a\xb5\x18\a\b\x01\x18\x01 \x80@R\x04rows:\r\x8a\xb5\x18\t\n" +
+	"\x04rows\x18\x04 \x03(\v2\x16.paycore.v1.PayrollRowB\v\x8a\xb5\x18\a\b\x01\x18\x01 \x80@R\x04rows\x12#\n" +
+	"\rallow_repeats\x18\x05 \x01(\bR\fallowRepeats:\r\x8a\xb5\x18\t\n" +
 	"\aPayroll\"k\n" +
 	"\n" +
 	"PayrollRow\x12\x1a\n" +

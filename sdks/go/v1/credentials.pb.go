@@ -81,7 +81,7 @@ func (CredentialKind) EnumDescriptor() ([]byte, []int) {
 // Creates a customer session.
 type CreateCustomerSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Idempotency key, scoped to the account. A retry gets the same secret, and does not renew it.
+	// Idempotency key, scoped to the account. A retry gets the same secret, and is refused once that has ended.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The protected wallet: `accounts/acc_…`.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
@@ -92,8 +92,10 @@ type CreateCustomerSessionRequest struct {
 	// Lets the session choose the payment password of a wallet that has none, and so spend from it. Send it only after
 	// you have verified the customer's identity.
 	CanSetFirstPassword bool `protobuf:"varint,5,opt,name=can_set_first_password,json=canSetFirstPassword,proto3" json:"can_set_first_password,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// The screen that `wallet_url` opens, such as a sign-in link's `return_to`. Default: `/`.
+	Route         string `protobuf:"bytes,6,opt,name=route,proto3" json:"route,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateCustomerSessionRequest) Reset() {
@@ -161,10 +163,17 @@ func (x *CreateCustomerSessionRequest) GetCanSetFirstPassword() bool {
 	return false
 }
 
+func (x *CreateCustomerSessionRequest) GetRoute() string {
+	if x != nil {
+		return x.Route
+	}
+	return ""
+}
+
 // Creates a merchant key.
 type CreateMerchantKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Idempotency key, scoped to the account. A retry gets the same secret, and does not renew it.
+	// Idempotency key, scoped to the account. A retry gets the same secret, and is refused once that has ended.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The merchant: `accounts/acc_…`.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
@@ -343,7 +352,7 @@ type IssuedCredential struct {
 	Secret string `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
 	// For a session: the address that opens the wallet with it. It is a path alone, unless the gateway has a `public_url`.
 	WalletUrl string `protobuf:"bytes,3,opt,name=wallet_url,json=walletUrl,proto3" json:"wallet_url,omitempty"`
-	// Whether this is the result of an earlier request with the same key. It may have been revoked since.
+	// Whether this is the result of an earlier request with the same key.
 	Replayed      bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -555,13 +564,14 @@ var File_paycore_v1_credentials_proto protoreflect.FileDescriptor
 const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\n" +
 	"\x1cpaycore/v1/credentials.proto\x12\n" +
-	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xe1\x01\n" +
+	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xf7\x01\n" +
 	"\x1cCreateCustomerSessionRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12+\n" +
 	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n" +
 	"\x05label\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\x123\n" +
-	"\x16can_set_first_password\x18\x05 \x01(\bR\x13canSetFirstPassword\"\xa8\x01\n" +
+	"\x16can_set_first_password\x18\x05 \x01(\bR\x13canSetFirstPassword\x12\x14\n" +
+	"\x05route\x18\x06 \x01(\tR\x05route\"\xa8\x01\n" +
 	"\x18CreateMerchantKeyRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12+\n" +

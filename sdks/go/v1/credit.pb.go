@@ -953,7 +953,7 @@ type SettleCreditPlanRequest struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// A bound card to pay from. Defaults to the wallet.
 	Card string `protobuf:"bytes,3,opt,name=card,proto3" json:"card,omitempty"`
-	// The quoted price. A higher one is refused.
+	// The quoted price. A higher one is refused. Required if the product charges for repaying a plan early.
 	Quoted        *Money `protobuf:"bytes,4,opt,name=quoted,proto3" json:"quoted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1065,7 +1065,9 @@ type CreditBill struct {
 	// The minimum payment as issued, including what was past due.
 	Minimum *Money `protobuf:"bytes,12,opt,name=minimum,proto3" json:"minimum,omitempty"`
 	// When it reached a final state.
-	EndDate       string `protobuf:"bytes,13,opt,name=end_date,json=endDate,proto3" json:"end_date,omitempty"`
+	EndDate string `protobuf:"bytes,13,opt,name=end_date,json=endDate,proto3" json:"end_date,omitempty"`
+	// What is left of this bill alone.
+	Outstanding   *Money `protobuf:"bytes,14,opt,name=outstanding,proto3" json:"outstanding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1189,6 +1191,13 @@ func (x *CreditBill) GetEndDate() string {
 		return x.EndDate
 	}
 	return ""
+}
+
+func (x *CreditBill) GetOutstanding() *Money {
+	if x != nil {
+		return x.Outstanding
+	}
+	return nil
 }
 
 // An instalment plan.
@@ -2313,7 +2322,7 @@ const file_paycore_v1_credit_resources_proto_rawDesc = "" +
 	"\x0finstalment_fees\x18\a \x03(\v2\x1f.paycore.v1.CreditInstalmentFeeR\x0einstalmentFees\"H\n" +
 	"\x13CreditInstalmentFee\x12\x18\n" +
 	"\aperiods\x18\x01 \x01(\rR\aperiods\x12\x17\n" +
-	"\afee_ppm\x18\x02 \x01(\rR\x06feePpm\"\xba\x04\n" +
+	"\afee_ppm\x18\x02 \x01(\rR\x06feePpm\"\xef\x04\n" +
 	"\n" +
 	"CreditBill\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x121\n" +
@@ -2329,7 +2338,8 @@ const file_paycore_v1_credit_resources_proto_rawDesc = "" +
 	" \x01(\v2\x11.paycore.v1.MoneyR\apastDue\x12'\n" +
 	"\x05total\x18\v \x01(\v2\x11.paycore.v1.MoneyR\x05total\x12+\n" +
 	"\aminimum\x18\f \x01(\v2\x11.paycore.v1.MoneyR\aminimum\x12!\n" +
-	"\bend_date\x18\r \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\aendDate\"\xff\x01\n" +
+	"\bend_date\x18\r \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\aendDate\x123\n" +
+	"\voutstanding\x18\x0e \x01(\v2\x11.paycore.v1.MoneyR\voutstanding\"\xff\x01\n" +
 	"\n" +
 	"CreditPlan\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
@@ -2563,44 +2573,45 @@ var file_paycore_v1_credit_resources_proto_depIdxs = []int32{
 	24, // 26: paycore.v1.CreditBill.past_due:type_name -> paycore.v1.Money
 	24, // 27: paycore.v1.CreditBill.total:type_name -> paycore.v1.Money
 	24, // 28: paycore.v1.CreditBill.minimum:type_name -> paycore.v1.Money
-	3,  // 29: paycore.v1.CreditPlan.state:type_name -> paycore.v1.CreditPlanState
-	26, // 30: paycore.v1.CreditPlan.schedule:type_name -> paycore.v1.InstalmentSchedule
-	27, // 31: paycore.v1.CreditPlan.unbilled_periods:type_name -> paycore.v1.InstalmentPeriod
-	4,  // 32: paycore.v1.CreditActivity.kind:type_name -> paycore.v1.CreditActivityKind
-	5,  // 33: paycore.v1.CreditActivity.state:type_name -> paycore.v1.CreditActivityState
-	24, // 34: paycore.v1.CreditActivity.amount:type_name -> paycore.v1.Money
-	14, // 35: paycore.v1.CreditActivity.receipt:type_name -> paycore.v1.CreditReceipt
-	24, // 36: paycore.v1.CreditReceipt.principal:type_name -> paycore.v1.Money
-	24, // 37: paycore.v1.CreditReceipt.interest:type_name -> paycore.v1.Money
-	24, // 38: paycore.v1.CreditReceipt.fees:type_name -> paycore.v1.Money
-	24, // 39: paycore.v1.CreditReceipt.recovered:type_name -> paycore.v1.Money
-	24, // 40: paycore.v1.CreditReceipt.excess:type_name -> paycore.v1.Money
-	6,  // 41: paycore.v1.CreditMark.kind:type_name -> paycore.v1.CreditMarkKind
-	24, // 42: paycore.v1.CreditMark.amount:type_name -> paycore.v1.Money
-	24, // 43: paycore.v1.CreditMark.corrected_amount:type_name -> paycore.v1.Money
-	8,  // 44: paycore.v1.CreditReport.line:type_name -> paycore.v1.CreditLine
-	15, // 45: paycore.v1.CreditReport.marks:type_name -> paycore.v1.CreditMark
-	7,  // 46: paycore.v1.CreditDebt.kind:type_name -> paycore.v1.CreditDebtKind
-	24, // 47: paycore.v1.CreditDebt.amount:type_name -> paycore.v1.Money
-	17, // 48: paycore.v1.CreditDebts.debts:type_name -> paycore.v1.CreditDebt
-	24, // 49: paycore.v1.CreditDebts.total:type_name -> paycore.v1.Money
-	24, // 50: paycore.v1.CreditQuote.price:type_name -> paycore.v1.Money
-	14, // 51: paycore.v1.CreditQuote.receipt:type_name -> paycore.v1.CreditReceipt
-	26, // 52: paycore.v1.CreditQuote.schedule:type_name -> paycore.v1.InstalmentSchedule
-	24, // 53: paycore.v1.CreditQuote.waived:type_name -> paycore.v1.Money
-	24, // 54: paycore.v1.CreditQuote.merchant_fee:type_name -> paycore.v1.Money
-	24, // 55: paycore.v1.CreditQuote.withdrawal_fee:type_name -> paycore.v1.Money
-	8,  // 56: paycore.v1.CreditQuote.line:type_name -> paycore.v1.CreditLine
-	25, // 57: paycore.v1.CreditQuote.expire_time:type_name -> google.protobuf.Timestamp
-	24, // 58: paycore.v1.CreditDispute.amount:type_name -> paycore.v1.Money
-	24, // 59: paycore.v1.CreditRestructuringRequest.cost_max:type_name -> paycore.v1.Money
-	4,  // 60: paycore.v1.CreditTotal.kind:type_name -> paycore.v1.CreditActivityKind
-	24, // 61: paycore.v1.CreditTotal.amount:type_name -> paycore.v1.Money
-	62, // [62:62] is the sub-list for method output_type
-	62, // [62:62] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	24, // 29: paycore.v1.CreditBill.outstanding:type_name -> paycore.v1.Money
+	3,  // 30: paycore.v1.CreditPlan.state:type_name -> paycore.v1.CreditPlanState
+	26, // 31: paycore.v1.CreditPlan.schedule:type_name -> paycore.v1.InstalmentSchedule
+	27, // 32: paycore.v1.CreditPlan.unbilled_periods:type_name -> paycore.v1.InstalmentPeriod
+	4,  // 33: paycore.v1.CreditActivity.kind:type_name -> paycore.v1.CreditActivityKind
+	5,  // 34: paycore.v1.CreditActivity.state:type_name -> paycore.v1.CreditActivityState
+	24, // 35: paycore.v1.CreditActivity.amount:type_name -> paycore.v1.Money
+	14, // 36: paycore.v1.CreditActivity.receipt:type_name -> paycore.v1.CreditReceipt
+	24, // 37: paycore.v1.CreditReceipt.principal:type_name -> paycore.v1.Money
+	24, // 38: paycore.v1.CreditReceipt.interest:type_name -> paycore.v1.Money
+	24, // 39: paycore.v1.CreditReceipt.fees:type_name -> paycore.v1.Money
+	24, // 40: paycore.v1.CreditReceipt.recovered:type_name -> paycore.v1.Money
+	24, // 41: paycore.v1.CreditReceipt.excess:type_name -> paycore.v1.Money
+	6,  // 42: paycore.v1.CreditMark.kind:type_name -> paycore.v1.CreditMarkKind
+	24, // 43: paycore.v1.CreditMark.amount:type_name -> paycore.v1.Money
+	24, // 44: paycore.v1.CreditMark.corrected_amount:type_name -> paycore.v1.Money
+	8,  // 45: paycore.v1.CreditReport.line:type_name -> paycore.v1.CreditLine
+	15, // 46: paycore.v1.CreditReport.marks:type_name -> paycore.v1.CreditMark
+	7,  // 47: paycore.v1.CreditDebt.kind:type_name -> paycore.v1.CreditDebtKind
+	24, // 48: paycore.v1.CreditDebt.amount:type_name -> paycore.v1.Money
+	17, // 49: paycore.v1.CreditDebts.debts:type_name -> paycore.v1.CreditDebt
+	24, // 50: paycore.v1.CreditDebts.total:type_name -> paycore.v1.Money
+	24, // 51: paycore.v1.CreditQuote.price:type_name -> paycore.v1.Money
+	14, // 52: paycore.v1.CreditQuote.receipt:type_name -> paycore.v1.CreditReceipt
+	26, // 53: paycore.v1.CreditQuote.schedule:type_name -> paycore.v1.InstalmentSchedule
+	24, // 54: paycore.v1.CreditQuote.waived:type_name -> paycore.v1.Money
+	24, // 55: paycore.v1.CreditQuote.merchant_fee:type_name -> paycore.v1.Money
+	24, // 56: paycore.v1.CreditQuote.withdrawal_fee:type_name -> paycore.v1.Money
+	8,  // 57: paycore.v1.CreditQuote.line:type_name -> paycore.v1.CreditLine
+	25, // 58: paycore.v1.CreditQuote.expire_time:type_name -> google.protobuf.Timestamp
+	24, // 59: paycore.v1.CreditDispute.amount:type_name -> paycore.v1.Money
+	24, // 60: paycore.v1.CreditRestructuringRequest.cost_max:type_name -> paycore.v1.Money
+	4,  // 61: paycore.v1.CreditTotal.kind:type_name -> paycore.v1.CreditActivityKind
+	24, // 62: paycore.v1.CreditTotal.amount:type_name -> paycore.v1.Money
+	63, // [63:63] is the sub-list for method output_type
+	63, // [63:63] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_credit_resources_proto_init() }

@@ -871,7 +871,7 @@ type SetCustomerIdentityRequest struct {
 	IsFaceChecked bool `protobuf:"varint,5,opt,name=is_face_checked,json=isFaceChecked,proto3" json:"is_face_checked,omitempty"`
 	// The `owner` that the account was opened with. Setting it permanently pools the limits and the fee-free quota across
 	// that person's accounts in this currency, at most 16. It needs `[passwords]`, because it is stored under a secret.
-	// Empty leaves it unchanged.
+	// Empty means the owner that was recorded when the account was opened, if any.
 	Owner string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The verified date of birth, as `YYYY-MM-DD`. It holds for all accounts of the owner. Empty leaves it unchanged.
 	BirthDate     string `protobuf:"bytes,7,opt,name=birth_date,json=birthDate,proto3" json:"birth_date,omitempty"`

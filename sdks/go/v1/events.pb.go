@@ -747,8 +747,13 @@ type SetEndpointRequest struct {
 	// Omit postings, which can delay a busy account's other events. If they are enabled again, they resume after the
 	// last event sent.
 	WithoutPostings bool `protobuf:"varint,4,opt,name=without_postings,json=withoutPostings,proto3" json:"without_postings,omitempty"`
-	// A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one.
-	Header        *EndpointHeader `protobuf:"bytes,5,opt,name=header,proto3" json:"header,omitempty"`
+	// A header for every delivery, for receivers behind authentication. An earlier one is kept for the same URL.
+	// Another URL needs this or `clear_header`.
+	Header *EndpointHeader `protobuf:"bytes,5,opt,name=header,proto3" json:"header,omitempty"`
+	// Remove the header, unless `header` is set.
+	ClearHeader bool `protobuf:"varint,6,opt,name=clear_header,json=clearHeader,proto3" json:"clear_header,omitempty"`
+	// Deliver postings again, unless `without_postings` is set.
+	ClearFilter   bool `protobuf:"varint,7,opt,name=clear_filter,json=clearFilter,proto3" json:"clear_filter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -812,6 +817,20 @@ func (x *SetEndpointRequest) GetHeader() *EndpointHeader {
 		return x.Header
 	}
 	return nil
+}
+
+func (x *SetEndpointRequest) GetClearHeader() bool {
+	if x != nil {
+		return x.ClearHeader
+	}
+	return false
+}
+
+func (x *SetEndpointRequest) GetClearFilter() bool {
+	if x != nil {
+		return x.ClearFilter
+	}
+	return false
 }
 
 // A custom HTTP header.
@@ -926,7 +945,9 @@ type RotateEndpointSecretRequest struct {
 	// The idempotency key, scoped to the account.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The account, `accounts/acc_…`.
-	Account       string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	// Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys.
+	RevokeOldKeys bool `protobuf:"varint,3,opt,name=revoke_old_keys,json=revokeOldKeys,proto3" json:"revoke_old_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -973,6 +994,13 @@ func (x *RotateEndpointSecretRequest) GetAccount() string {
 		return x.Account
 	}
 	return ""
+}
+
+func (x *RotateEndpointSecretRequest) GetRevokeOldKeys() bool {
+	if x != nil {
+		return x.RevokeOldKeys
+	}
+	return false
 }
 
 // Redelivers events.
@@ -1101,7 +1129,7 @@ type EndpointDelivery struct {
 	Event string `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
 	// When the result was recorded, in log time.
 	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	// The attempt's number, from 1.
+	// The attempt's number, from 1. All daily retries have 17.
 	Tries uint32 `protobuf:"varint,3,opt,name=tries,proto3" json:"tries,omitempty"`
 	// The response's HTTP status, or 0 if there was no response.
 	Status uint32 `protobuf:"varint,4,opt,name=status,proto3" json:"status,omitempty"`
@@ -1190,7 +1218,7 @@ type EndpointRetry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The event id, `evt_…`.
 	Event string `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
-	// The number of attempts so far.
+	// The number of attempts so far, up to 16.
 	Tries uint32 `protobuf:"varint,2,opt,name=tries,proto3" json:"tries,omitempty"`
 	// The time of the next attempt, in log time.
 	NextTime      *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=next_time,json=nextTime,proto3" json:"next_time,omitempty"`
@@ -1552,22 +1580,25 @@ const file_paycore_v1_events_proto_rawDesc = "" +
 	"\x12WatchEventsRequest\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12)\n" +
-	"\x10without_postings\x18\x03 \x01(\bR\x0fwithoutPostings\"\x84\x02\n" +
+	"\x10without_postings\x18\x03 \x01(\bR\x0fwithoutPostings\"\xca\x02\n" +
 	"\x12SetEndpointRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12L\n" +
 	"\x03url\x18\x03 \x01(\tB:\x8a\xb5\x186\b\x01\x18\x01 \x80\x04*-^https://[0-9a-z.-]+(:[0-9]{1,5})?(/[!-~]*)?$R\x03url\x12)\n" +
 	"\x10without_postings\x18\x04 \x01(\bR\x0fwithoutPostings\x122\n" +
-	"\x06header\x18\x05 \x01(\v2\x1a.paycore.v1.EndpointHeaderR\x06header\"z\n" +
+	"\x06header\x18\x05 \x01(\v2\x1a.paycore.v1.EndpointHeaderR\x06header\x12!\n" +
+	"\fclear_header\x18\x06 \x01(\bR\vclearHeader\x12!\n" +
+	"\fclear_filter\x18\a \x01(\bR\vclearFilter\"z\n" +
 	"\x0eEndpointHeader\x122\n" +
 	"\x04name\x18\x01 \x01(\tB\x1e\x8a\xb5\x18\x1a\b\x01*\x16^[0-9A-Za-z_.-]{1,64}$R\x04name\x124\n" +
 	"\x05value\x18\x02 \x01(\tB\x1e\x8a\xb5\x18\x1a\b\x01\x18\x01 \x80\x10*\x0f^ *[!-~][ -~]*$0\x01R\x05value\"X\n" +
 	"\x13StopEndpointRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\"`\n" +
+	"\aaccount\x18\x02 \x01(\tR\aaccount\"\x88\x01\n" +
 	"\x1bRotateEndpointSecretRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\"\x97\x01\n" +
+	"\aaccount\x18\x02 \x01(\tR\aaccount\x12&\n" +
+	"\x0frevoke_old_keys\x18\x03 \x01(\bR\rrevokeOldKeys\"\x97\x01\n" +
 	"\x13ReplayEventsRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12=\n" +

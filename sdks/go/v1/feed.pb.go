@@ -380,10 +380,15 @@ type SetTenantEndpointRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The receiver's public `https` URL.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
-	// Only events of these types, such as `charge.paid` or `charge.*`. None means all.
+	// Only events of these types, such as `charge.paid` or `charge.*`. None keeps the filter, and a new endpoint has none.
 	Types []string `protobuf:"bytes,3,rep,name=types,proto3" json:"types,omitempty"`
-	// A header for every delivery. Its value is stored encrypted and never returned.
-	Header        *EndpointHeader `protobuf:"bytes,4,opt,name=header,proto3" json:"header,omitempty"`
+	// A header for every delivery. Its value is stored encrypted and never returned. An earlier one is kept for the same URL.
+	// Another URL needs this or `clear_header`.
+	Header *EndpointHeader `protobuf:"bytes,4,opt,name=header,proto3" json:"header,omitempty"`
+	// Remove the header, unless `header` is set.
+	ClearHeader bool `protobuf:"varint,5,opt,name=clear_header,json=clearHeader,proto3" json:"clear_header,omitempty"`
+	// Deliver all types, unless `types` is set.
+	ClearFilter   bool `protobuf:"varint,6,opt,name=clear_filter,json=clearFilter,proto3" json:"clear_filter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -442,6 +447,20 @@ func (x *SetTenantEndpointRequest) GetHeader() *EndpointHeader {
 	return nil
 }
 
+func (x *SetTenantEndpointRequest) GetClearHeader() bool {
+	if x != nil {
+		return x.ClearHeader
+	}
+	return false
+}
+
+func (x *SetTenantEndpointRequest) GetClearFilter() bool {
+	if x != nil {
+		return x.ClearFilter
+	}
+	return false
+}
+
 // Stops the tenant's endpoint.
 type StopTenantEndpointRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -493,8 +512,10 @@ type RotateTenantEndpointSecretRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The idempotency key.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys.
+	RevokeOldKeys bool `protobuf:"varint,2,opt,name=revoke_old_keys,json=revokeOldKeys,proto3" json:"revoke_old_keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RotateTenantEndpointSecretRequest) Reset() {
@@ -532,6 +553,13 @@ func (x *RotateTenantEndpointSecretRequest) GetIdempotencyKey() string {
 		return x.IdempotencyKey
 	}
 	return ""
+}
+
+func (x *RotateTenantEndpointSecretRequest) GetRevokeOldKeys() bool {
+	if x != nil {
+		return x.RevokeOldKeys
+	}
+	return false
 }
 
 // Redelivers the tenant's events.
@@ -828,16 +856,19 @@ const file_paycore_v1_feed_proto_rawDesc = "" +
 	"\n" +
 	"since_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tsinceTime\".\n" +
 	"\x12DivideFeedResponse\x12\x18\n" +
-	"\acursors\x18\x01 \x03(\tR\acursors\"\xe3\x01\n" +
+	"\acursors\x18\x01 \x03(\tR\acursors\"\xa9\x02\n" +
 	"\x18SetTenantEndpointRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12L\n" +
 	"\x03url\x18\x02 \x01(\tB:\x8a\xb5\x186\b\x01\x18\x01 \x80\x04*-^https://[0-9a-z.-]+(:[0-9]{1,5})?(/[!-~]*)?$R\x03url\x12\x1c\n" +
 	"\x05types\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02  R\x05types\x122\n" +
-	"\x06header\x18\x04 \x01(\v2\x1a.paycore.v1.EndpointHeaderR\x06header\"D\n" +
+	"\x06header\x18\x04 \x01(\v2\x1a.paycore.v1.EndpointHeaderR\x06header\x12!\n" +
+	"\fclear_header\x18\x05 \x01(\bR\vclearHeader\x12!\n" +
+	"\fclear_filter\x18\x06 \x01(\bR\vclearFilter\"D\n" +
 	"\x19StopTenantEndpointRequest\x12'\n" +
-	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\"L\n" +
+	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\"t\n" +
 	"!RotateTenantEndpointSecretRequest\x12'\n" +
-	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\"\x87\x01\n" +
+	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12&\n" +
+	"\x0frevoke_old_keys\x18\x02 \x01(\bR\rrevokeOldKeys\"\x87\x01\n" +
 	"\x19ReplayTenantEventsRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12A\n" +
 	"\n" +

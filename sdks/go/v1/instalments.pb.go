@@ -400,8 +400,8 @@ type GetInstalmentQuoteRequest struct {
 	StartDate string `protobuf:"bytes,4,opt,name=start_date,json=startDate,proto3" json:"start_date,omitempty"`
 	// At most 366 days after the start. Defaults to a month after it.
 	FirstDueDate string `protobuf:"bytes,5,opt,name=first_due_date,json=firstDueDate,proto3" json:"first_due_date,omitempty"`
-	// Round an exact half to the even neighbour, instead of up.
-	HalfEven bool `protobuf:"varint,6,opt,name=half_even,json=halfEven,proto3" json:"half_even,omitempty"`
+	// Round an exact half to the even neighbour, as a product does by default. `false` rounds it up. Defaults to `true`.
+	HalfEven *bool `protobuf:"varint,6,opt,name=half_even,json=halfEven,proto3,oneof" json:"half_even,omitempty"`
 	// Round equal parts to the nearest unit, instead of down.
 	NearestParts bool `protobuf:"varint,7,opt,name=nearest_parts,json=nearestParts,proto3" json:"nearest_parts,omitempty"`
 	// Give what equal parts leave to the first period, instead of the last.
@@ -478,8 +478,8 @@ func (x *GetInstalmentQuoteRequest) GetFirstDueDate() string {
 }
 
 func (x *GetInstalmentQuoteRequest) GetHalfEven() bool {
-	if x != nil {
-		return x.HalfEven
+	if x != nil && x.HalfEven != nil {
+		return *x.HalfEven
 	}
 	return false
 }
@@ -530,7 +530,7 @@ const file_paycore_v1_instalments_proto_rawDesc = "" +
 	"\n" +
 	"total_cost\x18\x02 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\ttotalCost\x12,\n" +
 	"\x12apr_simple_percent\x18\x03 \x01(\tR\x10aprSimplePercent\x120\n" +
-	"\x14apr_compound_percent\x18\x04 \x01(\tR\x12aprCompoundPercent\"\x9e\x03\n" +
+	"\x14apr_compound_percent\x18\x04 \x01(\tR\x12aprCompoundPercent\"\xb1\x03\n" +
 	"\x19GetInstalmentQuoteRequest\x127\n" +
 	"\rcurrency_code\x18\x01 \x01(\tB\x12\x8a\xb5\x18\x0e\b\x01*\n" +
 	"^[A-Z]{3}$R\fcurrencyCode\x12:\n" +
@@ -538,12 +538,14 @@ const file_paycore_v1_instalments_proto_rawDesc = "" +
 	"\vinstalments\x18\x03 \x01(\v2\x1b.paycore.v1.InstalmentTermsR\vinstalments\x12\x1d\n" +
 	"\n" +
 	"start_date\x18\x04 \x01(\tR\tstartDate\x12$\n" +
-	"\x0efirst_due_date\x18\x05 \x01(\tR\ffirstDueDate\x12\x1b\n" +
-	"\thalf_even\x18\x06 \x01(\bR\bhalfEven\x12#\n" +
+	"\x0efirst_due_date\x18\x05 \x01(\tR\ffirstDueDate\x12 \n" +
+	"\thalf_even\x18\x06 \x01(\bH\x00R\bhalfEven\x88\x01\x01\x12#\n" +
 	"\rnearest_parts\x18\a \x01(\bR\fnearestParts\x12'\n" +
 	"\x0fremainder_first\x18\b \x01(\bR\x0eremainderFirst\x12\x1d\n" +
 	"\n" +
-	"unit_minor\x18\t \x01(\rR\tunitMinor*\x83\x02\n" +
+	"unit_minor\x18\t \x01(\rR\tunitMinorB\f\n" +
+	"\n" +
+	"_half_even*\x83\x02\n" +
 	"\x11InstalmentPricing\x12\"\n" +
 	"\x1eINSTALMENT_PRICING_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19INSTALMENT_PRICING_LISTED\x10\x01\x12$\n" +
@@ -608,6 +610,7 @@ func file_paycore_v1_instalments_proto_init() {
 	file_paycore_v1_money_proto_init()
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_instalments_proto_msgTypes[0].OneofWrappers = []any{}
+	file_paycore_v1_instalments_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

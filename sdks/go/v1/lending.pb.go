@@ -817,7 +817,7 @@ type ImportedLoan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its plan: `accounts/acc_…/credit-lines/PRODUCT/plans/NUMBER`.
 	Plan string `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`
-	// Whether a loan with this id was imported before. Nothing has changed then, and the figures are those of that import.
+	// Whether this loan was imported before. Nothing has changed then. The same id with other figures gets `INVALID_FIELD`.
 	AlreadyImported bool `protobuf:"varint,2,opt,name=already_imported,json=alreadyImported,proto3" json:"already_imported,omitempty"`
 	// The principal that was still owed.
 	Principal *Money `protobuf:"bytes,3,opt,name=principal,proto3" json:"principal,omitempty"`

@@ -1912,6 +1912,7 @@ type Outcome struct {
 	//	*Outcome_Posted
 	//	*Outcome_Rejected
 	//	*Outcome_Failed
+	//	*Outcome_PartlyPaid
 	Result        isOutcome_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1981,6 +1982,15 @@ func (x *Outcome) GetFailed() *Failed {
 	return nil
 }
 
+func (x *Outcome) GetPartlyPaid() *Rejected {
+	if x != nil {
+		if x, ok := x.Result.(*Outcome_PartlyPaid); ok {
+			return x.PartlyPaid
+		}
+	}
+	return nil
+}
+
 type isOutcome_Result interface {
 	isOutcome_Result()
 }
@@ -2000,11 +2010,18 @@ type Outcome_Failed struct {
 	Failed *Failed `protobuf:"bytes,3,opt,name=failed,proto3,oneof"`
 }
 
+type Outcome_PartlyPaid struct {
+	// Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`.
+	PartlyPaid *Rejected `protobuf:"bytes,4,opt,name=partly_paid,json=partlyPaid,proto3,oneof"`
+}
+
 func (*Outcome_Posted) isOutcome_Result() {}
 
 func (*Outcome_Rejected) isOutcome_Result() {}
 
 func (*Outcome_Failed) isOutcome_Result() {}
+
+func (*Outcome_PartlyPaid) isOutcome_Result() {}
 
 // A final rejection by the ledger.
 type Rejected struct {
@@ -2872,11 +2889,13 @@ const file_paycore_v1_payments_proto_rawDesc = "" +
 	"\x0fSessionResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12/\n" +
 	"\boutcomes\x18\x02 \x03(\v2\x13.paycore.v1.OutcomeR\boutcomes\x120\n" +
-	"\aresults\x18\x03 \x03(\v2\x16.paycore.v1.ReadResultR\aresults\"\xa3\x01\n" +
+	"\aresults\x18\x03 \x03(\v2\x16.paycore.v1.ReadResultR\aresults\"\xdc\x01\n" +
 	"\aOutcome\x12,\n" +
 	"\x06posted\x18\x01 \x01(\v2\x12.paycore.v1.PostedH\x00R\x06posted\x122\n" +
 	"\brejected\x18\x02 \x01(\v2\x14.paycore.v1.RejectedH\x00R\brejected\x12,\n" +
-	"\x06failed\x18\x03 \x01(\v2\x12.paycore.v1.FailedH\x00R\x06failedB\b\n" +
+	"\x06failed\x18\x03 \x01(\v2\x12.paycore.v1.FailedH\x00R\x06failed\x127\n" +
+	"\vpartly_paid\x18\x04 \x01(\v2\x14.paycore.v1.RejectedH\x00R\n" +
+	"partlyPaidB\b\n" +
 	"\x06result\"\xd1\x01\n" +
 	"\bRejected\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
@@ -3110,56 +3129,57 @@ var file_paycore_v1_payments_proto_depIdxs = []int32{
 	53, // 46: paycore.v1.Outcome.posted:type_name -> paycore.v1.Posted
 	20, // 47: paycore.v1.Outcome.rejected:type_name -> paycore.v1.Rejected
 	21, // 48: paycore.v1.Outcome.failed:type_name -> paycore.v1.Failed
-	35, // 49: paycore.v1.Rejected.metadata:type_name -> paycore.v1.Rejected.MetadataEntry
-	22, // 50: paycore.v1.Failed.field_violations:type_name -> paycore.v1.FieldViolation
-	54, // 51: paycore.v1.ListPostingsRequest.since_time:type_name -> google.protobuf.Timestamp
-	54, // 52: paycore.v1.ListPostingsRequest.until_time:type_name -> google.protobuf.Timestamp
-	55, // 53: paycore.v1.ListPostingsRequest.kind:type_name -> paycore.v1.JournalKind
-	56, // 54: paycore.v1.ListPostingsRequest.repayment_kind:type_name -> paycore.v1.RepaymentKind
-	57, // 55: paycore.v1.ListPostingsResponse.postings:type_name -> paycore.v1.Posting
-	58, // 56: paycore.v1.ListPostingsResponse.position:type_name -> paycore.v1.Position
-	29, // 57: paycore.v1.BatchListPostingsResponse.statements:type_name -> paycore.v1.AccountPostings
-	26, // 58: paycore.v1.AccountPostings.page:type_name -> paycore.v1.ListPostingsResponse
-	0,  // 59: paycore.v1.LookupOutcomeRequest.operation:type_name -> paycore.v1.Operation
-	1,  // 60: paycore.v1.Payments.OpenAccount:input_type -> paycore.v1.OpenAccountRequest
-	23, // 61: paycore.v1.Payments.GetAccount:input_type -> paycore.v1.GetAccountRequest
-	2,  // 62: paycore.v1.Payments.FreezeAccount:input_type -> paycore.v1.FreezeAccountRequest
-	3,  // 63: paycore.v1.Payments.UnfreezeAccount:input_type -> paycore.v1.UnfreezeAccountRequest
-	4,  // 64: paycore.v1.Payments.CloseAccount:input_type -> paycore.v1.CloseAccountRequest
-	5,  // 65: paycore.v1.Payments.Transfer:input_type -> paycore.v1.TransferRequest
-	6,  // 66: paycore.v1.Payments.MultiTransfer:input_type -> paycore.v1.MultiTransferRequest
-	8,  // 67: paycore.v1.Payments.ReverseTransfer:input_type -> paycore.v1.ReverseTransferRequest
-	9,  // 68: paycore.v1.Payments.PlaceHold:input_type -> paycore.v1.PlaceHoldRequest
-	24, // 69: paycore.v1.Payments.GetHold:input_type -> paycore.v1.GetHoldRequest
-	10, // 70: paycore.v1.Payments.PostHold:input_type -> paycore.v1.PostHoldRequest
-	11, // 71: paycore.v1.Payments.VoidHold:input_type -> paycore.v1.VoidHoldRequest
-	15, // 72: paycore.v1.Payments.SubmitBatch:input_type -> paycore.v1.SubmitBatchRequest
-	17, // 73: paycore.v1.Payments.Session:input_type -> paycore.v1.SessionRequest
-	25, // 74: paycore.v1.Payments.ListPostings:input_type -> paycore.v1.ListPostingsRequest
-	27, // 75: paycore.v1.Payments.BatchListPostings:input_type -> paycore.v1.BatchListPostingsRequest
-	30, // 76: paycore.v1.Payments.LookupOutcome:input_type -> paycore.v1.LookupOutcomeRequest
-	53, // 77: paycore.v1.Payments.OpenAccount:output_type -> paycore.v1.Posted
-	52, // 78: paycore.v1.Payments.GetAccount:output_type -> paycore.v1.Account
-	53, // 79: paycore.v1.Payments.FreezeAccount:output_type -> paycore.v1.Posted
-	53, // 80: paycore.v1.Payments.UnfreezeAccount:output_type -> paycore.v1.Posted
-	53, // 81: paycore.v1.Payments.CloseAccount:output_type -> paycore.v1.Posted
-	53, // 82: paycore.v1.Payments.Transfer:output_type -> paycore.v1.Posted
-	53, // 83: paycore.v1.Payments.MultiTransfer:output_type -> paycore.v1.Posted
-	53, // 84: paycore.v1.Payments.ReverseTransfer:output_type -> paycore.v1.Posted
-	53, // 85: paycore.v1.Payments.PlaceHold:output_type -> paycore.v1.Posted
-	59, // 86: paycore.v1.Payments.GetHold:output_type -> paycore.v1.Hold
-	53, // 87: paycore.v1.Payments.PostHold:output_type -> paycore.v1.Posted
-	53, // 88: paycore.v1.Payments.VoidHold:output_type -> paycore.v1.Posted
-	16, // 89: paycore.v1.Payments.SubmitBatch:output_type -> paycore.v1.SubmitBatchResponse
-	18, // 90: paycore.v1.Payments.Session:output_type -> paycore.v1.SessionResponse
-	26, // 91: paycore.v1.Payments.ListPostings:output_type -> paycore.v1.ListPostingsResponse
-	28, // 92: paycore.v1.Payments.BatchListPostings:output_type -> paycore.v1.BatchListPostingsResponse
-	19, // 93: paycore.v1.Payments.LookupOutcome:output_type -> paycore.v1.Outcome
-	77, // [77:94] is the sub-list for method output_type
-	60, // [60:77] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	20, // 49: paycore.v1.Outcome.partly_paid:type_name -> paycore.v1.Rejected
+	35, // 50: paycore.v1.Rejected.metadata:type_name -> paycore.v1.Rejected.MetadataEntry
+	22, // 51: paycore.v1.Failed.field_violations:type_name -> paycore.v1.FieldViolation
+	54, // 52: paycore.v1.ListPostingsRequest.since_time:type_name -> google.protobuf.Timestamp
+	54, // 53: paycore.v1.ListPostingsRequest.until_time:type_name -> google.protobuf.Timestamp
+	55, // 54: paycore.v1.ListPostingsRequest.kind:type_name -> paycore.v1.JournalKind
+	56, // 55: paycore.v1.ListPostingsRequest.repayment_kind:type_name -> paycore.v1.RepaymentKind
+	57, // 56: paycore.v1.ListPostingsResponse.postings:type_name -> paycore.v1.Posting
+	58, // 57: paycore.v1.ListPostingsResponse.position:type_name -> paycore.v1.Position
+	29, // 58: paycore.v1.BatchListPostingsResponse.statements:type_name -> paycore.v1.AccountPostings
+	26, // 59: paycore.v1.AccountPostings.page:type_name -> paycore.v1.ListPostingsResponse
+	0,  // 60: paycore.v1.LookupOutcomeRequest.operation:type_name -> paycore.v1.Operation
+	1,  // 61: paycore.v1.Payments.OpenAccount:input_type -> paycore.v1.OpenAccountRequest
+	23, // 62: paycore.v1.Payments.GetAccount:input_type -> paycore.v1.GetAccountRequest
+	2,  // 63: paycore.v1.Payments.FreezeAccount:input_type -> paycore.v1.FreezeAccountRequest
+	3,  // 64: paycore.v1.Payments.UnfreezeAccount:input_type -> paycore.v1.UnfreezeAccountRequest
+	4,  // 65: paycore.v1.Payments.CloseAccount:input_type -> paycore.v1.CloseAccountRequest
+	5,  // 66: paycore.v1.Payments.Transfer:input_type -> paycore.v1.TransferRequest
+	6,  // 67: paycore.v1.Payments.MultiTransfer:input_type -> paycore.v1.MultiTransferRequest
+	8,  // 68: paycore.v1.Payments.ReverseTransfer:input_type -> paycore.v1.ReverseTransferRequest
+	9,  // 69: paycore.v1.Payments.PlaceHold:input_type -> paycore.v1.PlaceHoldRequest
+	24, // 70: paycore.v1.Payments.GetHold:input_type -> paycore.v1.GetHoldRequest
+	10, // 71: paycore.v1.Payments.PostHold:input_type -> paycore.v1.PostHoldRequest
+	11, // 72: paycore.v1.Payments.VoidHold:input_type -> paycore.v1.VoidHoldRequest
+	15, // 73: paycore.v1.Payments.SubmitBatch:input_type -> paycore.v1.SubmitBatchRequest
+	17, // 74: paycore.v1.Payments.Session:input_type -> paycore.v1.SessionRequest
+	25, // 75: paycore.v1.Payments.ListPostings:input_type -> paycore.v1.ListPostingsRequest
+	27, // 76: paycore.v1.Payments.BatchListPostings:input_type -> paycore.v1.BatchListPostingsRequest
+	30, // 77: paycore.v1.Payments.LookupOutcome:input_type -> paycore.v1.LookupOutcomeRequest
+	53, // 78: paycore.v1.Payments.OpenAccount:output_type -> paycore.v1.Posted
+	52, // 79: paycore.v1.Payments.GetAccount:output_type -> paycore.v1.Account
+	53, // 80: paycore.v1.Payments.FreezeAccount:output_type -> paycore.v1.Posted
+	53, // 81: paycore.v1.Payments.UnfreezeAccount:output_type -> paycore.v1.Posted
+	53, // 82: paycore.v1.Payments.CloseAccount:output_type -> paycore.v1.Posted
+	53, // 83: paycore.v1.Payments.Transfer:output_type -> paycore.v1.Posted
+	53, // 84: paycore.v1.Payments.MultiTransfer:output_type -> paycore.v1.Posted
+	53, // 85: paycore.v1.Payments.ReverseTransfer:output_type -> paycore.v1.Posted
+	53, // 86: paycore.v1.Payments.PlaceHold:output_type -> paycore.v1.Posted
+	59, // 87: paycore.v1.Payments.GetHold:output_type -> paycore.v1.Hold
+	53, // 88: paycore.v1.Payments.PostHold:output_type -> paycore.v1.Posted
+	53, // 89: paycore.v1.Payments.VoidHold:output_type -> paycore.v1.Posted
+	16, // 90: paycore.v1.Payments.SubmitBatch:output_type -> paycore.v1.SubmitBatchResponse
+	18, // 91: paycore.v1.Payments.Session:output_type -> paycore.v1.SessionResponse
+	26, // 92: paycore.v1.Payments.ListPostings:output_type -> paycore.v1.ListPostingsResponse
+	28, // 93: paycore.v1.Payments.BatchListPostings:output_type -> paycore.v1.BatchListPostingsResponse
+	19, // 94: paycore.v1.Payments.LookupOutcome:output_type -> paycore.v1.Outcome
+	78, // [78:95] is the sub-list for method output_type
+	61, // [61:78] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_payments_proto_init() }
@@ -3212,6 +3232,7 @@ func file_paycore_v1_payments_proto_init() {
 		(*Outcome_Posted)(nil),
 		(*Outcome_Rejected)(nil),
 		(*Outcome_Failed)(nil),
+		(*Outcome_PartlyPaid)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -27,7 +27,9 @@ const (
 type DownloadPersonalDataRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The wallet: `accounts/acc_…`.
-	Account       string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	Account string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	// Adds what the customer may not see: metadata, holds, and the merchants' side of charges and refunds. Not for a session.
+	Internal      bool `protobuf:"varint,2,opt,name=internal,proto3" json:"internal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -67,6 +69,13 @@ func (x *DownloadPersonalDataRequest) GetAccount() string {
 		return x.Account
 	}
 	return ""
+}
+
+func (x *DownloadPersonalDataRequest) GetInternal() bool {
+	if x != nil {
+		return x.Internal
+	}
+	return false
 }
 
 // One chunk of the document.
@@ -129,9 +138,10 @@ var File_paycore_v1_personal_data_proto protoreflect.FileDescriptor
 const file_paycore_v1_personal_data_proto_rawDesc = "" +
 	"\n" +
 	"\x1epaycore/v1/personal_data.proto\x12\n" +
-	"paycore.v1\x1a\x18paycore/v1/options.proto\"7\n" +
+	"paycore.v1\x1a\x18paycore/v1/options.proto\"S\n" +
 	"\x1bDownloadPersonalDataRequest\x12\x18\n" +
-	"\aaccount\x18\x01 \x01(\tR\aaccount\"?\n" +
+	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1a\n" +
+	"\binternal\x18\x02 \x01(\bR\binternal\"?\n" +
 	"\x10PersonalDataPart\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\tR\x04json\x12\x17\n" +
 	"\ais_last\x18\x02 \x01(\bR\x06isLast2\xad\x01\n" +

@@ -3,6 +3,7 @@
 package paycorev1
 
 import (
+	"encoding/json"
 	"fmt"
 	"log/slog"
 )
@@ -16,6 +17,9 @@ func (x *VerifyCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, 
 // LogValue keeps a structured log from reading the fields.
 func (x *VerifyCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *VerifyCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *ConfirmCardRequest) String() string { return redacted(x) }
 
@@ -24,6 +28,9 @@ func (x *ConfirmCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 
 // LogValue keeps a structured log from reading the fields.
 func (x *ConfirmCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *ConfirmCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *SetRepaymentPlanRequest) String() string { return redacted(x) }
@@ -34,6 +41,9 @@ func (x *SetRepaymentPlanRequest) Format(state fmt.State, _ rune) { fmt.Fprint(s
 // LogValue keeps a structured log from reading the fields.
 func (x *SetRepaymentPlanRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetRepaymentPlanRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *CreateEnvelopeRequest) String() string { return redacted(x) }
 
@@ -42,6 +52,9 @@ func (x *CreateEnvelopeRequest) Format(state fmt.State, _ rune) { fmt.Fprint(sta
 
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateEnvelopeRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CreateEnvelopeRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *SignedRequest) String() string { return redacted(x) }
@@ -52,6 +65,9 @@ func (x *SignedRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.St
 // LogValue keeps a structured log from reading the fields.
 func (x *SignedRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SignedRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *Request) String() string { return redacted(x) }
 
@@ -60,6 +76,9 @@ func (x *Request) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()
 
 // LogValue keeps a structured log from reading the fields.
 func (x *Request) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *Request) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *SubmitBatchRequest) String() string { return redacted(x) }
@@ -70,6 +89,9 @@ func (x *SubmitBatchRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 // LogValue keeps a structured log from reading the fields.
 func (x *SubmitBatchRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SubmitBatchRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *SessionRequest) String() string { return redacted(x) }
 
@@ -78,6 +100,9 @@ func (x *SessionRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.S
 
 // LogValue keeps a structured log from reading the fields.
 func (x *SessionRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SessionRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *CollectChargeRequest) String() string { return redacted(x) }
@@ -88,6 +113,9 @@ func (x *CollectChargeRequest) Format(state fmt.State, _ rune) { fmt.Fprint(stat
 // LogValue keeps a structured log from reading the fields.
 func (x *CollectChargeRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CollectChargeRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *SetHandleRequest) String() string { return redacted(x) }
 
@@ -96,6 +124,9 @@ func (x *SetHandleRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x
 
 // LogValue keeps a structured log from reading the fields.
 func (x *SetHandleRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetHandleRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *FindPayeeRequest) String() string { return redacted(x) }
@@ -106,6 +137,9 @@ func (x *FindPayeeRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x
 // LogValue keeps a structured log from reading the fields.
 func (x *FindPayeeRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *FindPayeeRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *SweepWalletRequest) String() string { return redacted(x) }
 
@@ -114,6 +148,9 @@ func (x *SweepWalletRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 
 // LogValue keeps a structured log from reading the fields.
 func (x *SweepWalletRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SweepWalletRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *IssuedCredential) String() string { return redacted(x) }
@@ -137,6 +174,11 @@ func (x *RequestCreditRestructuringRequest) LogValue() slog.Value {
 	return slog.StringValue(x.String())
 }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *RequestCreditRestructuringRequest) MarshalJSON() ([]byte, error) {
+	return json.Marshal(x.String())
+}
+
 // String hides the sensitive fields.
 func (x *SetCreditAutopayRequest) String() string { return redacted(x) }
 
@@ -145,6 +187,9 @@ func (x *SetCreditAutopayRequest) Format(state fmt.State, _ rune) { fmt.Fprint(s
 
 // LogValue keeps a structured log from reading the fields.
 func (x *SetCreditAutopayRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetCreditAutopayRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *CloseCreditLineRequest) String() string { return redacted(x) }
@@ -155,6 +200,9 @@ func (x *CloseCreditLineRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *CloseCreditLineRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CloseCreditLineRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *ConvertCreditRequest) String() string { return redacted(x) }
 
@@ -163,6 +211,9 @@ func (x *ConvertCreditRequest) Format(state fmt.State, _ rune) { fmt.Fprint(stat
 
 // LogValue keeps a structured log from reading the fields.
 func (x *ConvertCreditRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *ConvertCreditRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *CreditOperation) String() string { return redacted(x) }
@@ -182,6 +233,9 @@ func (x *SubmitCreditBatchRequest) Format(state fmt.State, _ rune) { fmt.Fprint(
 // LogValue keeps a structured log from reading the fields.
 func (x *SubmitCreditBatchRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SubmitCreditBatchRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *PayRequest) String() string { return redacted(x) }
 
@@ -190,6 +244,9 @@ func (x *PayRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.Strin
 
 // LogValue keeps a structured log from reading the fields.
 func (x *PayRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *PayRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *PaymentCode) String() string { return redacted(x) }
@@ -209,6 +266,9 @@ func (x *BindCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.
 // LogValue keeps a structured log from reading the fields.
 func (x *BindCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *BindCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *LabelCardRequest) String() string { return redacted(x) }
 
@@ -217,6 +277,9 @@ func (x *LabelCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x
 
 // LogValue keeps a structured log from reading the fields.
 func (x *LabelCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *LabelCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *SetAutopayRequest) String() string { return redacted(x) }
@@ -227,6 +290,9 @@ func (x *SetAutopayRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, 
 // LogValue keeps a structured log from reading the fields.
 func (x *SetAutopayRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetAutopayRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *SetPasswordRequest) String() string { return redacted(x) }
 
@@ -236,6 +302,9 @@ func (x *SetPasswordRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 // LogValue keeps a structured log from reading the fields.
 func (x *SetPasswordRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetPasswordRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *CheckPasswordRequest) String() string { return redacted(x) }
 
@@ -244,6 +313,9 @@ func (x *CheckPasswordRequest) Format(state fmt.State, _ rune) { fmt.Fprint(stat
 
 // LogValue keeps a structured log from reading the fields.
 func (x *CheckPasswordRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CheckPasswordRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *CreateApiKeyResponse) String() string { return redacted(x) }
@@ -263,6 +335,9 @@ func (x *ConfirmServiceOrderRequest) Format(state fmt.State, _ rune) { fmt.Fprin
 // LogValue keeps a structured log from reading the fields.
 func (x *ConfirmServiceOrderRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *ConfirmServiceOrderRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *PayServiceOrderRequest) String() string { return redacted(x) }
 
@@ -271,6 +346,9 @@ func (x *PayServiceOrderRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 
 // LogValue keeps a structured log from reading the fields.
 func (x *PayServiceOrderRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *PayServiceOrderRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *AuthorizeServiceRequest) String() string { return redacted(x) }
@@ -281,6 +359,9 @@ func (x *AuthorizeServiceRequest) Format(state fmt.State, _ rune) { fmt.Fprint(s
 // LogValue keeps a structured log from reading the fields.
 func (x *AuthorizeServiceRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *AuthorizeServiceRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *SetFundingOrderRequest) String() string { return redacted(x) }
 
@@ -289,6 +370,9 @@ func (x *SetFundingOrderRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 
 // LogValue keeps a structured log from reading the fields.
 func (x *SetFundingOrderRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetFundingOrderRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *UnprotectWalletRequest) String() string { return redacted(x) }
@@ -299,6 +383,9 @@ func (x *UnprotectWalletRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *UnprotectWalletRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *UnprotectWalletRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *CreateAuthorizationRequest) String() string { return redacted(x) }
 
@@ -307,6 +394,9 @@ func (x *CreateAuthorizationRequest) Format(state fmt.State, _ rune) { fmt.Fprin
 
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateAuthorizationRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CreateAuthorizationRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *CreateStandingAuthorizationRequest) String() string { return redacted(x) }
@@ -321,6 +411,11 @@ func (x *CreateStandingAuthorizationRequest) LogValue() slog.Value {
 	return slog.StringValue(x.String())
 }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CreateStandingAuthorizationRequest) MarshalJSON() ([]byte, error) {
+	return json.Marshal(x.String())
+}
+
 // String hides the sensitive fields.
 func (x *CreateDeviceKeyRequest) String() string { return redacted(x) }
 
@@ -329,6 +424,9 @@ func (x *CreateDeviceKeyRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateDeviceKeyRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CreateDeviceKeyRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *EnableVerificationMethodRequest) String() string { return redacted(x) }
@@ -341,6 +439,11 @@ func (x *EnableVerificationMethodRequest) Format(state fmt.State, _ rune) {
 // LogValue keeps a structured log from reading the fields.
 func (x *EnableVerificationMethodRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *EnableVerificationMethodRequest) MarshalJSON() ([]byte, error) {
+	return json.Marshal(x.String())
+}
+
 // String hides the sensitive fields.
 func (x *SetEndpointRequest) String() string { return redacted(x) }
 
@@ -349,6 +452,9 @@ func (x *SetEndpointRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 
 // LogValue keeps a structured log from reading the fields.
 func (x *SetEndpointRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetEndpointRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *EndpointHeader) String() string { return redacted(x) }
@@ -377,6 +483,9 @@ func (x *SetTenantEndpointRequest) Format(state fmt.State, _ rune) { fmt.Fprint(
 // LogValue keeps a structured log from reading the fields.
 func (x *SetTenantEndpointRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *SetTenantEndpointRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+
 // String hides the sensitive fields.
 func (x *CreateBillLinkRequest) String() string { return redacted(x) }
 
@@ -385,6 +494,9 @@ func (x *CreateBillLinkRequest) Format(state fmt.State, _ rune) { fmt.Fprint(sta
 
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateBillLinkRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CreateBillLinkRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
 func (x *Household) String() string { return redacted(x) }
@@ -412,3 +524,6 @@ func (x *CreateRepaymentRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateRepaymentRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+func (x *CreateRepaymentRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }

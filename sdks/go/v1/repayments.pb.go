@@ -24,8 +24,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// How the payer chose the repayment amount. It is not verified, because the bill may have changed since the payer saw
-// it.
+// How the payer chose the repayment amount. `full` and `minimum` get `REPAYMENT_IN_PROGRESS` while another repayment
+// of the card is under way. The amount is not compared with the bill, which may have changed since the payer saw it.
 type RepaymentPortion int32
 
 const (

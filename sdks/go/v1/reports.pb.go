@@ -32,9 +32,12 @@ type GetTrialBalanceRequest struct {
 	// The business day at whose end the balances stand. Defaults to today, which means now.
 	To string `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
 	// A metadata key. The accounts that have it get one line for each of its values.
-	GroupBy       string `protobuf:"bytes,3,opt,name=group_by,json=groupBy,proto3" json:"group_by,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	GroupBy string `protobuf:"bytes,3,opt,name=group_by,json=groupBy,proto3" json:"group_by,omitempty"`
+	// If the archive cannot be read, leave out the postings before the first day instead of failing with
+	// `ARCHIVE_UNAVAILABLE`. Such a report checks nothing.
+	AllowUnchecked bool `protobuf:"varint,4,opt,name=allow_unchecked,json=allowUnchecked,proto3" json:"allow_unchecked,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GetTrialBalanceRequest) Reset() {
@@ -86,6 +89,13 @@ func (x *GetTrialBalanceRequest) GetGroupBy() string {
 		return x.GroupBy
 	}
 	return ""
+}
+
+func (x *GetTrialBalanceRequest) GetAllowUnchecked() bool {
+	if x != nil {
+		return x.AllowUnchecked
+	}
+	return false
 }
 
 // A tenant's balances and turnover.
@@ -176,7 +186,8 @@ type CurrencyTrialBalance struct {
 	DebitBalances *Money `protobuf:"bytes,5,opt,name=debit_balances,json=debitBalances,proto3" json:"debit_balances,omitempty"`
 	// The sum of the positive closing balances.
 	CreditBalances *Money `protobuf:"bytes,6,opt,name=credit_balances,json=creditBalances,proto3" json:"credit_balances,omitempty"`
-	// Whether those two are equal. If not, the accounts' stored balances disagree with the journal.
+	// Whether those two are equal. If not, the accounts' stored balances disagree with the journal. Also false in an
+	// unchecked report, which has the line `brought_forward`.
 	IsBalanced    bool `protobuf:"varint,7,opt,name=is_balanced,json=isBalanced,proto3" json:"is_balanced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -265,7 +276,7 @@ func (x *CurrencyTrialBalance) GetIsBalanced() bool {
 type TrialBalanceLine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For accounts: `group`, `wallet`, `overdraft` or `external`. For a counterpart: `opening`, `in_transit`, `bank`,
-	// `operator`, `other_tenants`, or a product such as `envelope` or `charge`. While the archive cannot be read,
+	// `operator`, `other_tenants`, or a product such as `envelope` or `charge`. In an unchecked report,
 	// `brought_forward` stands for all counterparts of the postings before the first day. More may be added.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The metadata value, if the kind is `group`.
@@ -368,11 +379,12 @@ var File_paycore_v1_reports_proto protoreflect.FileDescriptor
 const file_paycore_v1_reports_proto_rawDesc = "" +
 	"\n" +
 	"\x18paycore/v1/reports.proto\x12\n" +
-	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\"W\n" +
+	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\"\x80\x01\n" +
 	"\x16GetTrialBalanceRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x19\n" +
-	"\bgroup_by\x18\x03 \x01(\tR\agroupBy\"\xb3\x01\n" +
+	"\bgroup_by\x18\x03 \x01(\tR\agroupBy\x12'\n" +
+	"\x0fallow_unchecked\x18\x04 \x01(\bR\x0eallowUnchecked\"\xb3\x01\n" +
 	"\fTrialBalance\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12=\n" +

@@ -64,9 +64,9 @@ const (
 	AccountKind_ACCOUNT_KIND_ENDPOINT AccountKind = 16
 	// A bank's net settlements: inflows less outflows.
 	AccountKind_ACCOUNT_KIND_RESERVE AccountKind = 17
-	// An account that may go below zero, as far as its limit. Only in requests: it is read as a wallet with an `exact_kind`.
+	// An account that may go below zero, as far as its limit.
 	AccountKind_ACCOUNT_KIND_OVERDRAFT AccountKind = 18
-	// The same, for the mirror of money outside, such as a bank account or an asset's issuer. Only in requests.
+	// The same, for the mirror of money outside, such as a bank account or an asset's issuer.
 	AccountKind_ACCOUNT_KIND_EXTERNAL AccountKind = 19
 )
 
@@ -729,7 +729,7 @@ type Account struct {
 	ActiveHolds uint32 `protobuf:"varint,10,opt,name=active_holds,json=activeHolds,proto3" json:"active_holds,omitempty"`
 	// Whether it is a protected wallet, whose every debit needs an authorization.
 	IsProtected bool `protobuf:"varint,45,opt,name=is_protected,json=isProtected,proto3" json:"is_protected,omitempty"`
-	// The name of the kind where `kind` is only the nearest one, such as `overdraft`, `external` or `principal_receivable`.
+	// The name of the kind where `kind` is only the nearest one, such as `principal_receivable`. It also repeats `overdraft` and `external`.
 	ExactKind string `protobuf:"bytes,100,opt,name=exact_kind,json=exactKind,proto3" json:"exact_kind,omitempty"`
 	// How far it may go below zero. Only overdraft and external accounts have one.
 	OverdraftLimit *Money `protobuf:"bytes,110,opt,name=overdraft_limit,json=overdraftLimit,proto3" json:"overdraft_limit,omitempty"`

@@ -618,10 +618,12 @@ type PostTransactionRequest struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// An amount to divide among the legs in proportion. Only if all legs have the same payer.
 	Amount *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Amounts to post of single legs. The other legs post nothing. Over gRPC, an empty list counts as absent.
-	Legs          []*LegPost `protobuf:"bytes,4,rep,name=legs,proto3" json:"legs,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Amounts to post of single legs. Name every leg, or set `release_other_legs`. Over gRPC, an empty list counts as absent.
+	Legs []*LegPost `protobuf:"bytes,4,rep,name=legs,proto3" json:"legs,omitempty"`
+	// Releases the legs that `legs` leaves out, so that they post nothing.
+	ReleaseOtherLegs bool `protobuf:"varint,5,opt,name=release_other_legs,json=releaseOtherLegs,proto3" json:"release_other_legs,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *PostTransactionRequest) Reset() {
@@ -682,11 +684,18 @@ func (x *PostTransactionRequest) GetLegs() []*LegPost {
 	return nil
 }
 
+func (x *PostTransactionRequest) GetReleaseOtherLegs() bool {
+	if x != nil {
+		return x.ReleaseOtherLegs
+	}
+	return false
+}
+
 // What to post of one leg.
 type LegPost struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The leg's index in the held transaction's `legs`, from 0.
-	// If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+	// It needs both of the leg's accounts, unless there only ever was one leg.
 	Leg uint32 `protobuf:"varint,1,opt,name=leg,proto3" json:"leg,omitempty"`
 	// The amount, in the leg's currency.
 	Amount *Money `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
@@ -1051,7 +1060,7 @@ func (x *CreateTransferReversalRequest) GetValueDate() string {
 type LegReversal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The leg's index in the original's `legs`, from 0.
-	// If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+	// It needs both of the leg's accounts, unless there only ever was one leg.
 	Leg uint32 `protobuf:"varint,1,opt,name=leg,proto3" json:"leg,omitempty"`
 	// The amount, in the leg's currency.
 	Amount *Money `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
@@ -1570,12 +1579,13 @@ const file_paycore_v1_transactions_proto_rawDesc = "" +
 	"\n" +
 	"value_date\x18( \x01(\tR\tvalueDate\"Q\n" +
 	"\x18CheckTransactionResponse\x125\n" +
-	"\x04legs\x18\x01 \x03(\v2!.paycore.v1.TransactionLegDetailsR\x04legs\"\xb3\x01\n" +
+	"\x04legs\x18\x01 \x03(\v2!.paycore.v1.TransactionLegDetailsR\x04legs\"\xe1\x01\n" +
 	"\x16PostTransactionRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
 	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyR\x06amount\x121\n" +
-	"\x04legs\x18\x04 \x03(\v2\x13.paycore.v1.LegPostB\b\x8a\xb5\x18\x04\x18\x01 @R\x04legs\"\xa6\x01\n" +
+	"\x04legs\x18\x04 \x03(\v2\x13.paycore.v1.LegPostB\b\x8a\xb5\x18\x04\x18\x01 @R\x04legs\x12,\n" +
+	"\x12release_other_legs\x18\x05 \x01(\bR\x10releaseOtherLegs\"\xa6\x01\n" +
 	"\aLegPost\x12\x1c\n" +
 	"\x03leg\x18\x01 \x01(\rB\n" +
 	"\x8a\xb5\x18\x06\b\x01\x18\x00 ?R\x03leg\x121\n" +

@@ -249,6 +249,8 @@ type ClosePeriodRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The last closed day: yesterday or earlier.
 	ClosedThrough string `protobuf:"bytes,2,opt,name=closed_through,json=closedThrough,proto3" json:"closed_through,omitempty"`
+	// Allows an earlier day than before, which reopens the days after it.
+	Reopen        bool `protobuf:"varint,3,opt,name=reopen,proto3" json:"reopen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -295,6 +297,13 @@ func (x *ClosePeriodRequest) GetClosedThrough() string {
 		return x.ClosedThrough
 	}
 	return ""
+}
+
+func (x *ClosePeriodRequest) GetReopen() bool {
+	if x != nil {
+		return x.Reopen
+	}
+	return false
 }
 
 // Reads the closed period.
@@ -401,10 +410,11 @@ const file_paycore_v1_value_dates_proto_rawDesc = "" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x12\n" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x05 \x01(\tR\x02to\"l\n" +
+	"\x02to\x18\x05 \x01(\tR\x02to\"\x84\x01\n" +
 	"\x12ClosePeriodRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12-\n" +
-	"\x0eclosed_through\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\rclosedThrough\"\x18\n" +
+	"\x0eclosed_through\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\rclosedThrough\x12\x16\n" +
+	"\x06reopen\x18\x03 \x01(\bR\x06reopen\"\x18\n" +
 	"\x16GetClosedPeriodRequest\"=\n" +
 	"\fClosedPeriod\x12-\n" +
 	"\x0eclosed_through\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\rclosedThrough2\xdc\x03\n" +

@@ -223,9 +223,11 @@ type ProtectWalletRequest struct {
 	// Idempotency key.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The wallet: `accounts/acc_…`.
-	Account       string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	// States that you have verified the holder of each card that was bound without `VerifyCard`.
+	KeepUnverifiedCards bool `protobuf:"varint,3,opt,name=keep_unverified_cards,json=keepUnverifiedCards,proto3" json:"keep_unverified_cards,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ProtectWalletRequest) Reset() {
@@ -270,6 +272,13 @@ func (x *ProtectWalletRequest) GetAccount() string {
 		return x.Account
 	}
 	return ""
+}
+
+func (x *ProtectWalletRequest) GetKeepUnverifiedCards() bool {
+	if x != nil {
+		return x.KeepUnverifiedCards
+	}
+	return false
 }
 
 // Switches protection off.
@@ -349,7 +358,10 @@ type AuthorizedPayment struct {
 	// The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`.
 	CreditLine string `protobuf:"bytes,5,opt,name=credit_line,json=creditLine,proto3" json:"credit_line,omitempty"`
 	// With a line: the exact instalments. Without them it covers only a payment that has none.
-	Instalments   *InstalmentTerms `protobuf:"bytes,6,opt,name=instalments,proto3" json:"instalments,omitempty"`
+	Instalments *InstalmentTerms `protobuf:"bytes,6,opt,name=instalments,proto3" json:"instalments,omitempty"`
+	// For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
+	// Responses omit them.
+	Receivers     []*DirectedShare `protobuf:"bytes,7,rep,name=receivers,proto3" json:"receivers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -422,6 +434,13 @@ func (x *AuthorizedPayment) GetCreditLine() string {
 func (x *AuthorizedPayment) GetInstalments() *InstalmentTerms {
 	if x != nil {
 		return x.Instalments
+	}
+	return nil
+}
+
+func (x *AuthorizedPayment) GetReceivers() []*DirectedShare {
+	if x != nil {
+		return x.Receivers
 	}
 	return nil
 }
@@ -1612,14 +1631,15 @@ var File_paycore_v1_wallets_proto protoreflect.FileDescriptor
 const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\n" +
 	"\x18paycore/v1/wallets.proto\x12\n" +
-	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1cpaycore/v1/instalments.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"Y\n" +
+	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1apaycore/v1/envelopes.proto\x1a\x1cpaycore/v1/instalments.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\x8d\x01\n" +
 	"\x14ProtectWalletRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\"\x81\x01\n" +
+	"\aaccount\x18\x02 \x01(\tR\aaccount\x122\n" +
+	"\x15keep_unverified_cards\x18\x03 \x01(\bR\x13keepUnverifiedCards\"\x81\x01\n" +
 	"\x16UnprotectWalletRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12$\n" +
-	"\bpassword\x18\x03 \x01(\tB\b\x8a\xb5\x18\x04\b\x010\x01R\bpassword\"\x99\x02\n" +
+	"\bpassword\x18\x03 \x01(\tB\b\x8a\xb5\x18\x04\b\x010\x01R\bpassword\"\xdc\x02\n" +
 	"\x11AuthorizedPayment\x12\x14\n" +
 	"\x05payee\x18\x01 \x01(\tR\x05payee\x121\n" +
 	"\x06amount\x18\x02 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12.\n" +
@@ -1627,7 +1647,8 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\torder_key\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\borderKey\x12'\n" +
 	"\vcredit_line\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\n" +
 	"creditLine\x12=\n" +
-	"\vinstalments\x18\x06 \x01(\v2\x1b.paycore.v1.InstalmentTermsR\vinstalments\"\xaf\x02\n" +
+	"\vinstalments\x18\x06 \x01(\v2\x1b.paycore.v1.InstalmentTermsR\vinstalments\x12A\n" +
+	"\treceivers\x18\a \x03(\v2\x19.paycore.v1.DirectedShareB\b\x8a\xb5\x18\x04\x10\x01 dR\treceivers\"\xaf\x02\n" +
 	"\x1aCreateAuthorizationRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12E\n" +
@@ -1812,69 +1833,71 @@ var file_paycore_v1_wallets_proto_goTypes = []any{
 	(*WalletDefaults)(nil),                     // 21: paycore.v1.WalletDefaults
 	(*Money)(nil),                              // 22: paycore.v1.Money
 	(*InstalmentTerms)(nil),                    // 23: paycore.v1.InstalmentTerms
-	(*durationpb.Duration)(nil),                // 24: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),              // 25: google.protobuf.Timestamp
-	(*Posted)(nil),                             // 26: paycore.v1.Posted
+	(*DirectedShare)(nil),                      // 24: paycore.v1.DirectedShare
+	(*durationpb.Duration)(nil),                // 25: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),              // 26: google.protobuf.Timestamp
+	(*Posted)(nil),                             // 27: paycore.v1.Posted
 }
 var file_paycore_v1_wallets_proto_depIdxs = []int32{
 	22, // 0: paycore.v1.AuthorizedPayment.amount:type_name -> paycore.v1.Money
 	1,  // 1: paycore.v1.AuthorizedPayment.kind:type_name -> paycore.v1.AuthorizedKind
 	23, // 2: paycore.v1.AuthorizedPayment.instalments:type_name -> paycore.v1.InstalmentTerms
-	5,  // 3: paycore.v1.CreateAuthorizationRequest.payments:type_name -> paycore.v1.AuthorizedPayment
-	0,  // 4: paycore.v1.CreateAuthorizationRequest.method:type_name -> paycore.v1.VerificationMethod
-	24, // 5: paycore.v1.CreateAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
-	5,  // 6: paycore.v1.Authorization.payments:type_name -> paycore.v1.AuthorizedPayment
-	0,  // 7: paycore.v1.Authorization.method:type_name -> paycore.v1.VerificationMethod
-	25, // 8: paycore.v1.Authorization.expire_time:type_name -> google.protobuf.Timestamp
-	2,  // 9: paycore.v1.CreateStandingAuthorizationRequest.scope:type_name -> paycore.v1.StandingScope
-	22, // 10: paycore.v1.CreateStandingAuthorizationRequest.payment_max:type_name -> paycore.v1.Money
-	22, // 11: paycore.v1.CreateStandingAuthorizationRequest.day_max:type_name -> paycore.v1.Money
-	24, // 12: paycore.v1.CreateStandingAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
-	2,  // 13: paycore.v1.StandingAuthorization.scope:type_name -> paycore.v1.StandingScope
-	22, // 14: paycore.v1.StandingAuthorization.payment_max:type_name -> paycore.v1.Money
-	22, // 15: paycore.v1.StandingAuthorization.day_max:type_name -> paycore.v1.Money
-	22, // 16: paycore.v1.StandingAuthorization.day_left:type_name -> paycore.v1.Money
-	25, // 17: paycore.v1.StandingAuthorization.expire_time:type_name -> google.protobuf.Timestamp
-	25, // 18: paycore.v1.DeviceKey.create_time:type_name -> google.protobuf.Timestamp
-	0,  // 19: paycore.v1.EnableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
-	0,  // 20: paycore.v1.DisableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
-	7,  // 21: paycore.v1.Protection.authorizations:type_name -> paycore.v1.Authorization
-	9,  // 22: paycore.v1.Protection.standing_authorizations:type_name -> paycore.v1.StandingAuthorization
-	18, // 23: paycore.v1.Protection.limits:type_name -> paycore.v1.WalletLimit
-	12, // 24: paycore.v1.Protection.device_keys:type_name -> paycore.v1.DeviceKey
-	0,  // 25: paycore.v1.Protection.enabled_methods:type_name -> paycore.v1.VerificationMethod
-	22, // 26: paycore.v1.WalletLimit.max:type_name -> paycore.v1.Money
-	22, // 27: paycore.v1.WalletLimit.used:type_name -> paycore.v1.Money
-	22, // 28: paycore.v1.WalletLimit.left:type_name -> paycore.v1.Money
-	3,  // 29: paycore.v1.Wallets.ProtectWallet:input_type -> paycore.v1.ProtectWalletRequest
-	4,  // 30: paycore.v1.Wallets.UnprotectWallet:input_type -> paycore.v1.UnprotectWalletRequest
-	6,  // 31: paycore.v1.Wallets.CreateAuthorization:input_type -> paycore.v1.CreateAuthorizationRequest
-	8,  // 32: paycore.v1.Wallets.CreateStandingAuthorization:input_type -> paycore.v1.CreateStandingAuthorizationRequest
-	10, // 33: paycore.v1.Wallets.RevokeAuthorization:input_type -> paycore.v1.RevokeAuthorizationRequest
-	11, // 34: paycore.v1.Wallets.CreateDeviceKey:input_type -> paycore.v1.CreateDeviceKeyRequest
-	13, // 35: paycore.v1.Wallets.RevokeDeviceKey:input_type -> paycore.v1.RevokeDeviceKeyRequest
-	14, // 36: paycore.v1.Wallets.EnableVerificationMethod:input_type -> paycore.v1.EnableVerificationMethodRequest
-	15, // 37: paycore.v1.Wallets.DisableVerificationMethod:input_type -> paycore.v1.DisableVerificationMethodRequest
-	16, // 38: paycore.v1.Wallets.GetProtection:input_type -> paycore.v1.GetProtectionRequest
-	19, // 39: paycore.v1.Wallets.SetWalletDefaults:input_type -> paycore.v1.SetWalletDefaultsRequest
-	20, // 40: paycore.v1.Wallets.GetWalletDefaults:input_type -> paycore.v1.GetWalletDefaultsRequest
-	26, // 41: paycore.v1.Wallets.ProtectWallet:output_type -> paycore.v1.Posted
-	26, // 42: paycore.v1.Wallets.UnprotectWallet:output_type -> paycore.v1.Posted
-	7,  // 43: paycore.v1.Wallets.CreateAuthorization:output_type -> paycore.v1.Authorization
-	9,  // 44: paycore.v1.Wallets.CreateStandingAuthorization:output_type -> paycore.v1.StandingAuthorization
-	26, // 45: paycore.v1.Wallets.RevokeAuthorization:output_type -> paycore.v1.Posted
-	12, // 46: paycore.v1.Wallets.CreateDeviceKey:output_type -> paycore.v1.DeviceKey
-	26, // 47: paycore.v1.Wallets.RevokeDeviceKey:output_type -> paycore.v1.Posted
-	26, // 48: paycore.v1.Wallets.EnableVerificationMethod:output_type -> paycore.v1.Posted
-	26, // 49: paycore.v1.Wallets.DisableVerificationMethod:output_type -> paycore.v1.Posted
-	17, // 50: paycore.v1.Wallets.GetProtection:output_type -> paycore.v1.Protection
-	26, // 51: paycore.v1.Wallets.SetWalletDefaults:output_type -> paycore.v1.Posted
-	21, // 52: paycore.v1.Wallets.GetWalletDefaults:output_type -> paycore.v1.WalletDefaults
-	41, // [41:53] is the sub-list for method output_type
-	29, // [29:41] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	24, // 3: paycore.v1.AuthorizedPayment.receivers:type_name -> paycore.v1.DirectedShare
+	5,  // 4: paycore.v1.CreateAuthorizationRequest.payments:type_name -> paycore.v1.AuthorizedPayment
+	0,  // 5: paycore.v1.CreateAuthorizationRequest.method:type_name -> paycore.v1.VerificationMethod
+	25, // 6: paycore.v1.CreateAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
+	5,  // 7: paycore.v1.Authorization.payments:type_name -> paycore.v1.AuthorizedPayment
+	0,  // 8: paycore.v1.Authorization.method:type_name -> paycore.v1.VerificationMethod
+	26, // 9: paycore.v1.Authorization.expire_time:type_name -> google.protobuf.Timestamp
+	2,  // 10: paycore.v1.CreateStandingAuthorizationRequest.scope:type_name -> paycore.v1.StandingScope
+	22, // 11: paycore.v1.CreateStandingAuthorizationRequest.payment_max:type_name -> paycore.v1.Money
+	22, // 12: paycore.v1.CreateStandingAuthorizationRequest.day_max:type_name -> paycore.v1.Money
+	25, // 13: paycore.v1.CreateStandingAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
+	2,  // 14: paycore.v1.StandingAuthorization.scope:type_name -> paycore.v1.StandingScope
+	22, // 15: paycore.v1.StandingAuthorization.payment_max:type_name -> paycore.v1.Money
+	22, // 16: paycore.v1.StandingAuthorization.day_max:type_name -> paycore.v1.Money
+	22, // 17: paycore.v1.StandingAuthorization.day_left:type_name -> paycore.v1.Money
+	26, // 18: paycore.v1.StandingAuthorization.expire_time:type_name -> google.protobuf.Timestamp
+	26, // 19: paycore.v1.DeviceKey.create_time:type_name -> google.protobuf.Timestamp
+	0,  // 20: paycore.v1.EnableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
+	0,  // 21: paycore.v1.DisableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
+	7,  // 22: paycore.v1.Protection.authorizations:type_name -> paycore.v1.Authorization
+	9,  // 23: paycore.v1.Protection.standing_authorizations:type_name -> paycore.v1.StandingAuthorization
+	18, // 24: paycore.v1.Protection.limits:type_name -> paycore.v1.WalletLimit
+	12, // 25: paycore.v1.Protection.device_keys:type_name -> paycore.v1.DeviceKey
+	0,  // 26: paycore.v1.Protection.enabled_methods:type_name -> paycore.v1.VerificationMethod
+	22, // 27: paycore.v1.WalletLimit.max:type_name -> paycore.v1.Money
+	22, // 28: paycore.v1.WalletLimit.used:type_name -> paycore.v1.Money
+	22, // 29: paycore.v1.WalletLimit.left:type_name -> paycore.v1.Money
+	3,  // 30: paycore.v1.Wallets.ProtectWallet:input_type -> paycore.v1.ProtectWalletRequest
+	4,  // 31: paycore.v1.Wallets.UnprotectWallet:input_type -> paycore.v1.UnprotectWalletRequest
+	6,  // 32: paycore.v1.Wallets.CreateAuthorization:input_type -> paycore.v1.CreateAuthorizationRequest
+	8,  // 33: paycore.v1.Wallets.CreateStandingAuthorization:input_type -> paycore.v1.CreateStandingAuthorizationRequest
+	10, // 34: paycore.v1.Wallets.RevokeAuthorization:input_type -> paycore.v1.RevokeAuthorizationRequest
+	11, // 35: paycore.v1.Wallets.CreateDeviceKey:input_type -> paycore.v1.CreateDeviceKeyRequest
+	13, // 36: paycore.v1.Wallets.RevokeDeviceKey:input_type -> paycore.v1.RevokeDeviceKeyRequest
+	14, // 37: paycore.v1.Wallets.EnableVerificationMethod:input_type -> paycore.v1.EnableVerificationMethodRequest
+	15, // 38: paycore.v1.Wallets.DisableVerificationMethod:input_type -> paycore.v1.DisableVerificationMethodRequest
+	16, // 39: paycore.v1.Wallets.GetProtection:input_type -> paycore.v1.GetProtectionRequest
+	19, // 40: paycore.v1.Wallets.SetWalletDefaults:input_type -> paycore.v1.SetWalletDefaultsRequest
+	20, // 41: paycore.v1.Wallets.GetWalletDefaults:input_type -> paycore.v1.GetWalletDefaultsRequest
+	27, // 42: paycore.v1.Wallets.ProtectWallet:output_type -> paycore.v1.Posted
+	27, // 43: paycore.v1.Wallets.UnprotectWallet:output_type -> paycore.v1.Posted
+	7,  // 44: paycore.v1.Wallets.CreateAuthorization:output_type -> paycore.v1.Authorization
+	9,  // 45: paycore.v1.Wallets.CreateStandingAuthorization:output_type -> paycore.v1.StandingAuthorization
+	27, // 46: paycore.v1.Wallets.RevokeAuthorization:output_type -> paycore.v1.Posted
+	12, // 47: paycore.v1.Wallets.CreateDeviceKey:output_type -> paycore.v1.DeviceKey
+	27, // 48: paycore.v1.Wallets.RevokeDeviceKey:output_type -> paycore.v1.Posted
+	27, // 49: paycore.v1.Wallets.EnableVerificationMethod:output_type -> paycore.v1.Posted
+	27, // 50: paycore.v1.Wallets.DisableVerificationMethod:output_type -> paycore.v1.Posted
+	17, // 51: paycore.v1.Wallets.GetProtection:output_type -> paycore.v1.Protection
+	27, // 52: paycore.v1.Wallets.SetWalletDefaults:output_type -> paycore.v1.Posted
+	21, // 53: paycore.v1.Wallets.GetWalletDefaults:output_type -> paycore.v1.WalletDefaults
+	42, // [42:54] is the sub-list for method output_type
+	30, // [30:42] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_wallets_proto_init() }
@@ -1882,6 +1905,7 @@ func file_paycore_v1_wallets_proto_init() {
 	if File_paycore_v1_wallets_proto != nil {
 		return
 	}
+	file_paycore_v1_envelopes_proto_init()
 	file_paycore_v1_instalments_proto_init()
 	file_paycore_v1_money_proto_init()
 	file_paycore_v1_options_proto_init()

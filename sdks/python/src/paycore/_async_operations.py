@@ -256,9 +256,9 @@ class AsyncOperations:
         """Download a daily bill."""
         return await self._transport.download(Request("GET", "/v1/accounts/{id}/bills/{date}/csv", "read", [id, date], query=query), options)
 
-    async def download_personal_data(self, id: str, **options: Unpack[Options]) -> bytes:
+    async def download_personal_data(self, id: str, query: m.DownloadPersonalDataQuery | None = None, **options: Unpack[Options]) -> bytes:
         """Download all that is kept about a wallet."""
-        return await self._transport.download(Request("GET", "/v1/accounts/{id}/personal-data", "read", [id]), options)
+        return await self._transport.download(Request("GET", "/v1/accounts/{id}/personal-data", "read", [id], query=query), options)
 
     async def drain_node(self, body: m.DrainNode, **options: Unpack[Options]) -> m.ClusterChange:
         """Moves leadership off a node and keeps it off, also across restarts."""
@@ -973,7 +973,7 @@ class AsyncOperations:
         return await self._transport.json(Request("POST", "/v1/audit:run", "unkeyed", body=body or {}), options)
 
     async def set_account_metadata(self, id: str, body: m.SetAccountMetadata | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Replaces all of an open account's metadata."""
+        """Sets an open account's metadata."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}:set-metadata", "keyed", [id], body=body or {}), options)
 
     async def set_autopay(self, id: str, card: str, body: m.SetAutopay, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -1005,7 +1005,7 @@ class AsyncOperations:
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/closure:set-dormancy", "keyed", [id], body=body or {}), options)
 
     async def set_endpoint(self, id: str, body: m.SetEndpoint, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Creates or replaces an account's webhook endpoint."""
+        """Creates or changes an account's webhook endpoint, and keeps the settings that the request omits."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/endpoint:set", "keyed", [id], body=body), options)
 
     async def set_funding_order(self, id: str, body: m.SetFundingOrder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:

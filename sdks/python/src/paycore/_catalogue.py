@@ -133,6 +133,8 @@ class ErrorCode(StrEnum):
     """Repay what is past due, then use a new idempotency key."""
     CURRENCY_MISMATCH = "CURRENCY_MISMATCH"
     """Send the amount in the currency of the accounts. All of them must have the same currency."""
+    CURRENCY_WITHOUT_LIMITS = "CURRENCY_WITHOUT_LIMITS"
+    """Have the operator name the currency in the table `limit_currencies`. Then use a new idempotency key."""
     CURSOR_LOST = "CURSOR_LOST"
     """Undo what you did for the events from the named time on, then read again from that time."""
     CUSTOMER_NOT_IN_RELEASE = "CUSTOMER_NOT_IN_RELEASE"
@@ -155,6 +157,8 @@ class ErrorCode(StrEnum):
     """Give this data directory a node id that has never been used. The id is registered to a different data directory."""
     DISPUTE_NOT_FOUND = "DISPUTE_NOT_FOUND"
     """Check the activity's id. The dispute may have ended."""
+    DISPUTE_OPEN = "DISPUTE_OPEN"
+    """Uphold or reject the line's disputes, then use a new idempotency key."""
     DIVERGED = "DIVERGED"
     """Operators: the shard's replicas have diverged and it has stopped accepting writes. Compare their digests before you do anything else."""
     DRAINING = "DRAINING"
@@ -185,6 +189,8 @@ class ErrorCode(StrEnum):
     """Send it as the tenant has registered it, with the same country code or none."""
     HANDLE_TAKEN = "HANDLE_TAKEN"
     """To move it, find that wallet and remove its handle. Then use a new idempotency key."""
+    HEADER_OMITTED = "HEADER_OMITTED"
+    """Send the header for the new URL, or `clear_header`, with a new idempotency key."""
     HOLDER_NAME_MISMATCH = "HOLDER_NAME_MISMATCH"
     """Check the holder's name and the card number, then start again with a new idempotency key."""
     HOLD_ENDED = "HOLD_ENDED"
@@ -317,6 +323,8 @@ class ErrorCode(StrEnum):
     """Send the owner that the account was opened with. If the owner already has the maximum of 16 accounts in this currency, use one of those."""
     PAGE_TOKEN_INVALID = "PAGE_TOKEN_INVALID"
     """Send the token from the previous page of the same list, unchanged, or omit it to get the first page."""
+    PARTLY_PAID = "PARTLY_PAID"
+    """The legs in `paid_legs` are paid, and those in `returned_legs` came back. Fix the cause, then send only the returned legs, with a new idempotency key."""
     PASSWORD_LOCKED = "PASSWORD_LOCKED"
     """Wait until the time given in the error, or ask an operator to reset the payment password."""
     PASSWORD_NEEDED = "PASSWORD_NEEDED"
@@ -326,7 +334,7 @@ class ErrorCode(StrEnum):
     PASSWORD_WRONG = "PASSWORD_WRONG"
     """Ask the customer to re-enter the payment password, and send it with a new idempotency key. Five wrong attempts in a row lock the password for three hours."""
     PAYEE_NOT_MERCHANT = "PAYEE_NOT_MERCHANT"
-    """Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets."""
+    """Pay from the wallet, or draw the amount first. A shop needs an account with none of these, or one with buckets."""
     PAYMENT_DECLINED = "PAYMENT_DECLINED"
     """Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore."""
     PAYMENT_IN_PROGRESS = "PAYMENT_IN_PROGRESS"
@@ -367,6 +375,8 @@ class ErrorCode(StrEnum):
     """Return the money with a transfer. A charge can be refunded for 365 days."""
     REFUND_UNFUNDED = "REFUND_UNFUNDED"
     """The merchant's deposits for the refund kept expiring. Check the cluster's health, then send the refund under a new key."""
+    REPAYMENT_IN_PROGRESS = "REPAYMENT_IN_PROGRESS"
+    """Wait until that repayment has ended, read the bill again, and use a new idempotency key."""
     REPLICATION_AT_RISK = "REPLICATION_AT_RISK"
     """Add a node first. The remaining nodes are too few to keep the replication factor, or its spread over zones."""
     REPLICA_BEHIND = "REPLICA_BEHIND"
@@ -378,7 +388,7 @@ class ErrorCode(StrEnum):
     RESTRUCTURING_REQUESTED = "RESTRUCTURING_REQUESTED"
     """Wait for the lender's answer."""
     RETURNED = "RETURNED"
-    """The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice."""
+    """The payee could not be credited, so the money was returned to the payer. Fix the cause, then retry with a new idempotency key."""
     RETURN_ALREADY_REQUESTED = "RETURN_ALREADY_REQUESTED"
     """Agree any further return with the merchant."""
     RETURN_EXCEEDED = "RETURN_EXCEEDED"
@@ -397,6 +407,8 @@ class ErrorCode(StrEnum):
     """Keep the total within the deposit, or within the service's risk cap if the order has no deposit. A pay-later order, or one under a daily total, may also be capped at its risk fund."""
     RISK_HELD = "RISK_HELD"
     """Retry later with the same idempotency key. The risk review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied."""
+    ROTATION_IN_PROGRESS = "ROTATION_IN_PROGRESS"
+    """Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key."""
     ROUTE_NOT_FOUND = "ROUTE_NOT_FOUND"
     """Check the path. /openapi.json lists all routes."""
     SAME_ACCOUNT = "SAME_ACCOUNT"
@@ -441,6 +453,8 @@ class ErrorCode(StrEnum):
     """Sign the published message with the exact bytes that are sent. A passkey must verify its user, at an origin that the gateway allows. The idempotency key stays free."""
     TABLES_STALE = "TABLES_STALE"
     """Retry later with the same idempotency key. Operators: the shard has had no update from the meta group for an hour; check that the meta group has a leader."""
+    TABLE_CHANGED = "TABLE_CHANGED"
+    """Read the table again, and send a request that is based on it. The idempotency key stays free."""
     TABLE_NOT_FOUND = "TABLE_NOT_FOUND"
     """Check the table name. No table with this name is built in or in effect at the requested time."""
     TABLE_TOO_SOON = "TABLE_TOO_SOON"
@@ -509,6 +523,8 @@ class ErrorCode(StrEnum):
     """Unfreeze the receiver's account or lower its balance. The credit is retried daily."""
     UNKNOWN_CURRENCY = "UNKNOWN_CURRENCY"
     """Use an ISO 4217 currency code that has a defined minor unit, such as CNY."""
+    UNVERIFIED_CARDS = "UNVERIFIED_CARDS"
+    """Verify or unbind them (`paycore card verify`). If you have verified the holder yourself, set `keep_unverified_cards`. The idempotency key stays free."""
     UPGRADING = "UPGRADING"
     """Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or replace one that is lost. `paycore cluster status` names it."""
     VALUE_DATE_IN_FUTURE = "VALUE_DATE_IN_FUTURE"
@@ -799,32 +815,62 @@ REJECTIONS = frozenset({
     "COLLECTION_NOT_DUE", "CONFIRMATION_IN_PROGRESS", "CORRECTION_REPEATED", "COST_CAP_EXCEEDED",
     "CREDENTIAL_NOT_FOUND", "CREDIT_CLOSED", "CREDIT_FROZEN", "CREDIT_LIMIT_EXCEEDED", "CREDIT_NOT_OFFERED",
     "CREDIT_OUT_OF_RANGE", "CREDIT_PRODUCT_NOT_FOUND", "CREDIT_SUSPENDED", "CURRENCY_MISMATCH",
-    "CUSTOMER_NOT_IN_RELEASE", "DEVICE_KEY_NOT_FOUND", "DIRECTORY_FULL", "DISPUTE_NOT_FOUND", "DUE_DATE_OUT_OF_RANGE",
-    "ENVELOPE_EMPTY", "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS", "ENVELOPE_INDIVISIBLE", "ERASURE_BLOCKED",
-    "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED", "HANDLE_BUSY", "HANDLE_NOT_FOUND",
-    "HANDLE_TAKEN", "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND",
-    "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT", "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED",
-    "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LENDING_CAP_BUSY", "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY",
-    "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND", "METHOD_NOT_ENABLED",
-    "NAME_TAKEN", "NOT_A_BILLER", "NOT_A_WALLET", "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE",
-    "NOT_REVERSIBLE", "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST",
-    "OFFER_ENDED", "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE",
-    "OVERDRAFT_CAP_EXCEEDED", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET",
-    "PASSWORD_WRONG", "PAYEE_NOT_MERCHANT", "PAYMENT_DECLINED", "PAYMENT_IN_PROGRESS", "PERIOD_CLOSED",
-    "PERIOD_NOT_OVER", "PLAN_NOT_FOUND", "PLAN_TIME_OUT_OF_RANGE", "PURCHASE_FROM_SELF", "QUOTE_EXPIRED",
-    "RATE_ABOVE_CAP", "RECORD_NOT_FOUND", "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT",
-    "REFUND_TOO_LATE", "REFUND_UNFUNDED", "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_ALREADY_REQUESTED",
-    "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED",
-    "RISK_FUND_EXCEEDED", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCHEDULE_CONFLICT", "SCORE_CARD_NEEDED",
+    "CURRENCY_WITHOUT_LIMITS", "CUSTOMER_NOT_IN_RELEASE", "DEVICE_KEY_NOT_FOUND", "DIRECTORY_FULL", "DISPUTE_NOT_FOUND",
+    "DISPUTE_OPEN", "DUE_DATE_OUT_OF_RANGE", "ENVELOPE_EMPTY", "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS",
+    "ENVELOPE_INDIVISIBLE", "ERASURE_BLOCKED", "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED",
+    "HANDLE_BUSY", "HANDLE_NOT_FOUND", "HANDLE_TAKEN", "HEADER_OMITTED", "HOLDER_NAME_MISMATCH", "HOLD_ENDED",
+    "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT",
+    "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED",
+    "LENDING_CAP_BUSY", "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY", "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE",
+    "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND", "METHOD_NOT_ENABLED", "NAME_TAKEN", "NOT_A_BILLER", "NOT_A_WALLET",
+    "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE", "NO_CLOSURE_NOTICE",
+    "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST", "OFFER_ENDED", "OFFER_FOR_ANOTHER",
+    "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE", "OVERDRAFT_CAP_EXCEEDED",
+    "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET", "PASSWORD_WRONG", "PAYEE_NOT_MERCHANT",
+    "PAYMENT_DECLINED", "PAYMENT_IN_PROGRESS", "PERIOD_CLOSED", "PERIOD_NOT_OVER", "PLAN_NOT_FOUND",
+    "PLAN_TIME_OUT_OF_RANGE", "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP", "RECORD_NOT_FOUND",
+    "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE", "REFUND_UNFUNDED",
+    "REPAYMENT_IN_PROGRESS", "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_ALREADY_REQUESTED", "RETURN_EXCEEDED",
+    "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED", "RISK_FUND_EXCEEDED",
+    "ROTATION_IN_PROGRESS", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCHEDULE_CONFLICT", "SCORE_CARD_NEEDED",
     "SCORE_EXISTS", "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED",
     "SERVICE_BREAKER_OPEN", "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE",
     "SERVICE_STAGE_CONFLICT", "SERVICE_UNAVAILABLE", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "SIGNATURE_EXPIRED",
-    "SIGNATURE_INVALID", "TABLE_TOO_SOON", "TERMS_NOT_AGREED", "TOO_MANY_APPEALS", "TOO_MANY_ASSETS",
+    "SIGNATURE_INVALID", "TABLE_CHANGED", "TABLE_TOO_SOON", "TERMS_NOT_AGREED", "TOO_MANY_APPEALS", "TOO_MANY_ASSETS",
     "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_BILLERS", "TOO_MANY_BILL_LINKS", "TOO_MANY_CARDS", "TOO_MANY_DEVICE_KEYS",
     "TOO_MANY_DISPUTES", "TOO_MANY_HOLDS", "TOO_MANY_LOOKUPS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_OPEN_BILLS",
     "TOO_MANY_PENDING", "TOO_MANY_PLANS", "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES",
     "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED", "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSACTION_BUSY",
     "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND", "TRANSACTION_TIMED_OUT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD",
-    "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY", "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY",
+    "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY", "UNVERIFIED_CARDS", "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY",
     "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED", "WALLET_NOT_PROTECTED",
+})
+
+# The routes that move money again under each new key. Every id is written as `{id}`.
+PAYING_ROUTES = frozenset({
+    "/v1/accounts",
+    "/v1/accounts/{id}/cards/{id}:top-up",
+    "/v1/accounts/{id}/cards/{id}:withdraw",
+    "/v1/accounts/{id}/credit-lines/{id}/plans/{id}:prepay",
+    "/v1/accounts/{id}/credit-lines/{id}:convert",
+    "/v1/accounts/{id}/credit-lines/{id}:correct",
+    "/v1/accounts/{id}/credit-lines/{id}:draw",
+    "/v1/accounts/{id}/credit-lines/{id}:pay",
+    "/v1/accounts/{id}/credit-lines/{id}:repay",
+    "/v1/accounts/{id}:pay",
+    "/v1/charges/{id}:refund",
+    "/v1/charges/{id}:return-share",
+    "/v1/charges/{id}:share",
+    "/v1/credit-refunds",
+    "/v1/envelopes",
+    "/v1/holds",
+    "/v1/holds/{id}:post",
+    "/v1/income-payouts",
+    "/v1/multi-transfers",
+    "/v1/offers",
+    "/v1/repayments",
+    "/v1/transactions",
+    "/v1/transactions/{id}:reverse",
+    "/v1/transfers",
+    "/v1/transfers/{id}/reversals",
 })

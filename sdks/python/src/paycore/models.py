@@ -59,8 +59,8 @@ The kind of account. Callers can open wallets, overdraft accounts and external a
 - `bank_in`: Receivable from a bank for its collections.
 - `endpoint`: The control account for webhook endpoints. Always zero.
 - `reserve`: A bank's net settlements: inflows less outflows.
-- `overdraft`: An account that may go below zero, as far as its limit. Only in requests: it is read as a wallet with an `exact_kind`.
-- `external`: The same, for the mirror of money outside, such as a bank account or an asset's issuer. Only in requests.
+- `overdraft`: An account that may go below zero, as far as its limit.
+- `external`: The same, for the mirror of money outside, such as a bank account or an asset's issuer.
 """
 
 
@@ -573,6 +573,8 @@ class ClosePeriod(TypedDict):
 
     closed_through: str
     """The last closed day: yesterday or earlier."""
+    reopen: NotRequired[bool]
+    """Allows an earlier day than before, which reopens the days after it."""
 
 
 class ClosedPeriod(TypedDict):
@@ -770,6 +772,8 @@ class CreateCustomerSession(TypedDict):
     """
     label: NotRequired[str]
     """A name that the customer will recognize, such as the device's. At most 64 bytes."""
+    route: NotRequired[str]
+    """The screen that `wallet_url` opens, such as a sign-in link's `return_to`. Default: `/`."""
     ttl_ms: NotRequired[int]
     """How long it is valid: at most 24 hours. Default: 30 minutes."""
 
@@ -801,6 +805,16 @@ class CreatePaymentCode(TypedDict):
 
     credit_product: NotRequired[str]
     """Pay with the account's credit line of this product, such as `pay-later`, instead of its balance."""
+
+
+CredentialAction: TypeAlias = Literal["unspecified", "keep", "end"]
+"""
+What the revocation of an API key does to sessions and merchant keys.
+
+- `unspecified`: Not set.
+- `keep`: They stay valid, as for a routine rotation.
+- `end`: The key has leaked. All that its tenant has are ended, or every tenant's for an `admin` key. It takes three seconds.
+"""
 
 
 CredentialKind: TypeAlias = Literal["unspecified", "customer_session", "merchant_key"]
@@ -1359,6 +1373,15 @@ class DeviceKey(TypedDict):
     """Whether this is the result of an earlier request with the same key. It may have been removed since."""
 
 
+class DirectedShareObject(TypedDict):
+    """One receiver's share of a directed envelope."""
+
+    account: str
+    """The receiver: `accounts/acc_…`."""
+    units_minor: int
+    """The amount: 1 to 20,000 minor units of the envelope's currency."""
+
+
 class DirectoryNode(TypedDict):
     """A node, as it reported itself."""
 
@@ -1417,6 +1440,11 @@ class DivideFeedResponse(TypedDict):
 class DownloadBillQuery(TypedDict):
     kind: BillKind
     """The kind of bill"""
+
+
+class DownloadPersonalDataQuery(TypedDict):
+    internal: NotRequired[bool]
+    """Add what the customer may not see. Not for a session"""
 
 
 class DrainNode(TypedDict):
@@ -1671,6 +1699,7 @@ GetTrialBalanceQuery = TypedDict(
         "from": NotRequired[str],
         "to": NotRequired[str],
         "group_by": NotRequired[str],
+        "allow_unchecked": NotRequired[bool],
     },
 )
 
@@ -1719,7 +1748,7 @@ class ImportedLoan(TypedDict):
     """A loan as it was taken over."""
 
     already_imported: bool
-    """Whether a loan with this id was imported before. Nothing has changed then, and the figures are those of that import."""
+    """Whether this loan was imported before. Nothing has changed then. The same id with other figures gets `INVALID_FIELD`."""
     arrears: NotRequired[Balance]
     """What was unpaid of the periods due before the import, with the penalties."""
     last_due_date: str
@@ -2563,7 +2592,7 @@ class PayOffCredit(TypedDict):
     card: NotRequired[str]
     """A bound card to pay from. Defaults to the wallet."""
     quoted: NotRequired[Money]
-    """The quoted price. A higher one is refused."""
+    """The quoted price. A higher one is refused. Required if the product charges for repaying a plan early."""
 
 
 class PayOutIncome(TypedDict):
@@ -2723,8 +2752,8 @@ class PortfolioRow(TypedDict):
 
 Portion: TypeAlias = Literal["full", "minimum", "partial", "free"]
 """
-How the payer chose the repayment amount. It is not verified, because the bill may have changed since the payer saw
-it.
+How the payer chose the repayment amount. `full` and `minimum` get `REPAYMENT_IN_PROGRESS` while another repayment
+of the card is under way. The amount is not compared with the bill, which may have changed since the payer saw it.
 
 - `full`: The full amount due.
 - `minimum`: The minimum payment.
@@ -2789,6 +2818,9 @@ class PromoteService(TypedDict):
 
 class ProtectWallet(TypedDict):
     """Switches protection on."""
+
+    keep_unverified_cards: NotRequired[bool]
+    """States that you have verified the holder of each card that was bound without `VerifyCard`."""
 
 
 QuotedOperation: TypeAlias = Literal[
@@ -3081,7 +3113,7 @@ class Retry(TypedDict):
     next_time: str
     """The time of the next attempt, in log time."""
     tries: int
-    """The number of attempts so far."""
+    """The number of attempts so far, up to 16."""
 
 
 class ReturnOffer(TypedDict):
@@ -3119,6 +3151,9 @@ class ReviewAppeal(TypedDict):
 
 class RevokeApiKey(TypedDict):
     """Revokes an API key."""
+
+    credentials: NotRequired[CredentialAction]
+    """What becomes of sessions and merchant keys. Required if the key could create some."""
 
 
 class RevokeAuthorization(TypedDict):
@@ -3163,9 +3198,15 @@ What an order's risk fund stands for. All but the estimate are waived or paid at
 class RotateEndpointSecret(TypedDict):
     """Rotates an endpoint's keys. The previous keys stay in use for 24 hours."""
 
+    revoke_old_keys: NotRequired[bool]
+    """Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys."""
+
 
 class RotateTenantEndpointSecret(TypedDict):
     """Rotates the keys of the tenant's endpoint."""
+
+    revoke_old_keys: NotRequired[bool]
+    """Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys."""
 
 
 class RushInvariant(TypedDict):
@@ -3494,7 +3535,9 @@ class SetAccountMetadata(TypedDict):
     """Replaces an account's metadata."""
 
     metadata: NotRequired[dict[str, str]]
-    """Up to 20 pairs, with at most 2,048 bytes of keys and values. Pairs that are not listed are removed."""
+    """Up to 20 pairs, with at most 2,048 bytes of keys and values. Leaving out a key that the account has needs `remove_others`."""
+    remove_others: NotRequired[bool]
+    """Removes the pairs that are not listed."""
 
 
 class SetAutopay(TypedDict):
@@ -3578,8 +3621,15 @@ class SetDormancy(TypedDict):
 class SetEndpoint(TypedDict):
     """Creates a webhook endpoint, or replaces all its settings."""
 
+    clear_filter: NotRequired[bool]
+    """Deliver postings again, unless `without_postings` is set."""
+    clear_header: NotRequired[bool]
+    """Remove the header, unless `header` is set."""
     header: NotRequired[EndpointHeader]
-    """A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one."""
+    """
+    A header for every delivery, for receivers behind authentication. An earlier one is kept for the same URL.
+    Another URL needs this or `clear_header`.
+    """
     url: str
     """The receiver's public `https` URL, at most 512 bytes."""
     without_postings: NotRequired[bool]
@@ -3730,10 +3780,17 @@ class SetScoreInputs(TypedDict):
 class SetTenantEndpoint(TypedDict):
     """Sets the tenant's endpoint. All earlier settings are replaced."""
 
+    clear_filter: NotRequired[bool]
+    """Deliver all types, unless `types` is set."""
+    clear_header: NotRequired[bool]
+    """Remove the header, unless `header` is set."""
     header: NotRequired[EndpointHeader]
-    """A header for every delivery. Its value is stored encrypted and never returned."""
+    """
+    A header for every delivery. Its value is stored encrypted and never returned. An earlier one is kept for the same URL.
+    Another URL needs this or `clear_header`.
+    """
     types: NotRequired[list[str]]
-    """Only events of these types, such as `charge.paid` or `charge.*`. None means all."""
+    """Only events of these types, such as `charge.paid` or `charge.*`. None keeps the filter, and a new endpoint has none."""
     url: str
     """The receiver's public `https` URL."""
 
@@ -3773,7 +3830,7 @@ class SettleCreditPlan(TypedDict):
     card: NotRequired[str]
     """A bound card to pay from. Defaults to the wallet."""
     quoted: NotRequired[Money]
-    """The quoted price. A higher one is refused."""
+    """The quoted price. A higher one is refused. Required if the product charges for repaying a plan early."""
 
 
 class ShareCardReminder(TypedDict):
@@ -4148,7 +4205,7 @@ class TrialBalanceLine(TypedDict):
     kind: str
     """
     For accounts: `group`, `wallet`, `overdraft` or `external`. For a counterpart: `opening`, `in_transit`, `bank`,
-    `operator`, `other_tenants`, or a product such as `envelope` or `charge`. While the archive cannot be read,
+    `operator`, `other_tenants`, or a product such as `envelope` or `charge`. In an unchecked report,
     `brought_forward` stands for all counterparts of the postings before the first day. More may be added.
     """
     opening_balance: Balance
@@ -4516,30 +4573,6 @@ class AuthorizeService(TypedDict):
     """How long it is valid, up to 3,660 days. Default: 365 days."""
 
 
-class AuthorizedPayment(TypedDict):
-    """One payment of an authorization."""
-
-    amount: Money
-    """The exact amount, without fees."""
-    credit_line: NotRequired[str]
-    """The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`."""
-    instalments: NotRequired[InstalmentTerms]
-    """With a line: the exact instalments. Without them it covers only a payment that has none."""
-    kind: NotRequired[AuthorizedKind]
-    """Defaults to a payment."""
-    order_key: NotRequired[str]
-    """
-    The idempotency key of the call that will create the order. Required for an offer, an envelope, a merchant's
-    printed code and a card that is not bound, and not allowed otherwise.
-    """
-    payee: NotRequired[str]
-    """
-    An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
-    For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
-    If the payment creates an order, responses name that order.
-    """
-
-
 class AuthorizedPaymentObject(TypedDict):
     """One payment of an authorization."""
 
@@ -4561,6 +4594,11 @@ class AuthorizedPaymentObject(TypedDict):
     An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
     For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
     If the payment creates an order, responses name that order.
+    """
+    receivers: NotRequired[list[DirectedShareObject]]
+    """
+    For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
+    Responses omit them.
     """
 
 
@@ -4825,19 +4863,6 @@ class CreateApiKey(TypedDict):
     """The new key's settings."""
 
 
-class CreateAuthorization(TypedDict):
-    """Authorizes payments."""
-
-    method: NotRequired[VerificationMethod]
-    """Defaults to the password. A method that the tenant attests must be enabled by the wallet."""
-    password: NotRequired[str]
-    """The payment password. Omit it for another method, and in a signed request."""
-    payments: list[AuthorizedPayment]
-    """One payment, or one for each leg of a transfer or row of a payroll. At most 64 can wait in a wallet."""
-    ttl_ms: NotRequired[int]
-    """How long it is valid. The default and the maximum are five minutes."""
-
-
 class CreateCharge(TypedDict):
     """Creates a charge."""
 
@@ -5093,6 +5118,8 @@ class CreditBill(TypedDict):
     """The minimum payment as issued, including what was past due."""
     number: int
     """Counted from 1."""
+    outstanding: NotRequired[Balance]
+    """What is left of this bill alone."""
     past_due: NotRequired[Balance]
     """What was overdue from earlier bills."""
     principal: NotRequired[Balance]
@@ -5314,7 +5341,10 @@ class CurrencyTrialBalance(TypedDict):
     debits: Balance
     """The sum of the lines' debits."""
     is_balanced: bool
-    """Whether those two are equal. If not, the accounts' stored balances disagree with the journal."""
+    """
+    Whether those two are equal. If not, the accounts' stored balances disagree with the journal. Also false in an
+    unchecked report, which has the line `brought_forward`.
+    """
     lines: list[TrialBalanceLine]
     """The groups in the order of their values, then the other accounts, then the counterparts."""
 
@@ -5359,7 +5389,7 @@ class Delivery(TypedDict):
     time: str
     """When the result was recorded, in log time."""
     tries: int
-    """The attempt's number, from 1."""
+    """The attempt's number, from 1. All daily retries have 17."""
 
 
 class DirectedShare(TypedDict):
@@ -5614,7 +5644,7 @@ class GetInstalmentQuoteQuery(TypedDict):
     first_due_date: NotRequired[str]
     """At most 366 days after the start. Defaults to a month after it."""
     half_even: NotRequired[bool]
-    """Round an exact half to the even neighbour, instead of up."""
+    """Round an exact half to the even neighbour, as a product does by default. `false` rounds it up. Defaults to `true`."""
     nearest_parts: NotRequired[bool]
     """Round equal parts to the nearest unit, instead of down."""
     remainder_first: NotRequired[bool]
@@ -5695,7 +5725,7 @@ class IssuedCredential(TypedDict):
     credential: Credential
     """The credential."""
     replayed: NotRequired[bool]
-    """Whether this is the result of an earlier request with the same key. It may have been revoked since."""
+    """Whether this is the result of an earlier request with the same key."""
     secret: str
     """The bearer token. Only a retry with the same idempotency key shows it again."""
     wallet_url: NotRequired[str]
@@ -5742,7 +5772,7 @@ class LegPost(TypedDict):
     leg: int
     """
     The leg's index in the held transaction's `legs`, from 0.
-    If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+    It needs both of the leg's accounts, unless there only ever was one leg.
     """
 
 
@@ -5758,7 +5788,7 @@ class LegReversal(TypedDict):
     leg: int
     """
     The leg's index in the original's `legs`, from 0.
-    If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+    It needs both of the leg's accounts, unless there only ever was one leg.
     """
 
 
@@ -6074,8 +6104,8 @@ class ModifyServiceOrder(TypedDict):
 
 class MultiTransfer(TypedDict):
     """
-    Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
-    (`RETURNED`). The other legs stay paid, so resend only those in the error's `returned_legs`.
+    Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded.
+    If others stay paid, the error is `PARTLY_PAID`, and lists `paid_legs` and `returned_legs`.
     """
 
     currency_code: str
@@ -6169,9 +6199,18 @@ class Outcome3(TypedDict):
     """The attempt got no outcome from the ledger. Not final: the same key can be sent again."""
 
 
+class Outcome4(TypedDict):
+    """Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`."""
+
+    partly_paid: Rejected
+    """Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`."""
+
+
 class Payroll(TypedDict):
     """Pays many wallets from one account."""
 
+    allow_repeats: NotRequired[bool]
+    """Pay a new id although the batch has sent its account the same amount under an id that this call lacks."""
     amount: Money
     """The control total. Must equal the sum of the rows in this request."""
     batch: str
@@ -6215,7 +6254,9 @@ class PostTransaction(TypedDict):
     amount: NotRequired[Money]
     """An amount to divide among the legs in proportion. Only if all legs have the same payer."""
     legs: NotRequired[list[LegPost]]
-    """Amounts to post of single legs. The other legs post nothing. Over gRPC, an empty list counts as absent."""
+    """Amounts to post of single legs. Name every leg, or set `release_other_legs`. Over gRPC, an empty list counts as absent."""
+    release_other_legs: NotRequired[bool]
+    """Releases the legs that `legs` leaves out, so that they post nothing."""
 
 
 class Posting(TypedDict):
@@ -6709,7 +6750,7 @@ class Account(TypedDict):
     create_time: str
     """When it was opened, in log time."""
     exact_kind: NotRequired[str]
-    """The name of the kind where `kind` is only the nearest one, such as `overdraft`, `external` or `principal_receivable`."""
+    """The name of the kind where `kind` is only the nearest one, such as `principal_receivable`. It also repeats `overdraft` and `external`."""
     freezes: list[Freeze]
     """The active freezes."""
     held: Balance
@@ -6769,6 +6810,35 @@ class Authorization(TypedDict):
     """Its payments. `GetProtection` leaves out those that were made."""
     replayed: NotRequired[bool]
     """Whether this is the result of an earlier request with the same key. It may have been used since."""
+
+
+class AuthorizedPayment(TypedDict):
+    """One payment of an authorization."""
+
+    amount: Money
+    """The exact amount, without fees."""
+    credit_line: NotRequired[str]
+    """The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`."""
+    instalments: NotRequired[InstalmentTerms]
+    """With a line: the exact instalments. Without them it covers only a payment that has none."""
+    kind: NotRequired[AuthorizedKind]
+    """Defaults to a payment."""
+    order_key: NotRequired[str]
+    """
+    The idempotency key of the call that will create the order. Required for an offer, an envelope, a merchant's
+    printed code and a card that is not bound, and not allowed otherwise.
+    """
+    payee: NotRequired[str]
+    """
+    An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+    For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
+    If the payment creates an order, responses name that order.
+    """
+    receivers: NotRequired[list[DirectedShare]]
+    """
+    For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
+    Responses omit them.
+    """
 
 
 class BillLink(TypedDict):
@@ -6850,6 +6920,19 @@ class ClusterStatus(TypedDict):
     """The shards in order, and then the meta group."""
     traffic: GatewayTraffic
     """The writes that this gateway has answered."""
+
+
+class CreateAuthorization(TypedDict):
+    """Authorizes payments."""
+
+    method: NotRequired[VerificationMethod]
+    """Defaults to the password. A method that the tenant attests must be enabled by the wallet."""
+    password: NotRequired[str]
+    """The payment password. Omit it for another method, and in a signed request."""
+    payments: list[AuthorizedPayment]
+    """One payment, or one for each leg of a transfer or row of a payroll. At most 64 can wait in a wallet."""
+    ttl_ms: NotRequired[int]
+    """How long it is valid. The default and the maximum are five minutes."""
 
 
 class CreateEnvelope(TypedDict):
@@ -7464,7 +7547,7 @@ class Outcome1(TypedDict):
     """The ledger applied the request. Final."""
 
 
-Outcome: TypeAlias = Outcome1 | Outcome2 | Outcome3
+Outcome: TypeAlias = Outcome1 | Outcome2 | Outcome3 | Outcome4
 """The result of one request."""
 
 

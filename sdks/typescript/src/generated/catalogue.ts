@@ -12,35 +12,65 @@ export const REJECTIONS: ReadonlySet<string> = new Set([
   "CHARGE_PAID", "CHARGE_UNPAID", "CLOSE_BLOCKED", "CLOSURE_UNDER_WAY", "CODE_EXPIRED", "COLLECTION_IN_PROGRESS",
   "COLLECTION_NOT_DUE", "CONFIRMATION_IN_PROGRESS", "CORRECTION_REPEATED", "COST_CAP_EXCEEDED", "CREDENTIAL_NOT_FOUND",
   "CREDIT_CLOSED", "CREDIT_FROZEN", "CREDIT_LIMIT_EXCEEDED", "CREDIT_NOT_OFFERED", "CREDIT_OUT_OF_RANGE",
-  "CREDIT_PRODUCT_NOT_FOUND", "CREDIT_SUSPENDED", "CURRENCY_MISMATCH", "CUSTOMER_NOT_IN_RELEASE",
-  "DEVICE_KEY_NOT_FOUND", "DIRECTORY_FULL", "DISPUTE_NOT_FOUND", "DUE_DATE_OUT_OF_RANGE", "ENVELOPE_EMPTY",
-  "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS", "ENVELOPE_INDIVISIBLE", "ERASURE_BLOCKED", "EXPOSURE_CAP_EXCEEDED",
-  "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED", "HANDLE_BUSY", "HANDLE_NOT_FOUND", "HANDLE_TAKEN",
-  "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND",
-  "INCOME_EXCEEDED", "INSUFFICIENT", "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR",
-  "LEG_REJECTED", "LENDING_CAP_BUSY", "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY", "LICENCE_MISSING", "LIMIT_EXCEEDED",
-  "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND", "METHOD_NOT_ENABLED", "NAME_TAKEN", "NOT_A_BILLER",
-  "NOT_A_WALLET", "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE",
-  "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST", "OFFER_ENDED",
-  "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE",
-  "OVERDRAFT_CAP_EXCEEDED", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET",
-  "PASSWORD_WRONG", "PAYEE_NOT_MERCHANT", "PAYMENT_DECLINED", "PAYMENT_IN_PROGRESS", "PERIOD_CLOSED", "PERIOD_NOT_OVER",
-  "PLAN_NOT_FOUND", "PLAN_TIME_OUT_OF_RANGE", "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP",
-  "RECORD_NOT_FOUND", "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE",
-  "REFUND_UNFUNDED", "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_ALREADY_REQUESTED", "RETURN_EXCEEDED",
-  "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED", "RISK_FUND_EXCEEDED", "SAME_ACCOUNT",
+  "CREDIT_PRODUCT_NOT_FOUND", "CREDIT_SUSPENDED", "CURRENCY_MISMATCH", "CURRENCY_WITHOUT_LIMITS",
+  "CUSTOMER_NOT_IN_RELEASE", "DEVICE_KEY_NOT_FOUND", "DIRECTORY_FULL", "DISPUTE_NOT_FOUND", "DISPUTE_OPEN",
+  "DUE_DATE_OUT_OF_RANGE", "ENVELOPE_EMPTY", "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS", "ENVELOPE_INDIVISIBLE",
+  "ERASURE_BLOCKED", "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED", "HANDLE_BUSY",
+  "HANDLE_NOT_FOUND", "HANDLE_TAKEN", "HEADER_OMITTED", "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED",
+  "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT", "INVALID_AMOUNT",
+  "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LENDING_CAP_BUSY",
+  "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY", "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED",
+  "MARK_NOT_FOUND", "METHOD_NOT_ENABLED", "NAME_TAKEN", "NOT_A_BILLER", "NOT_A_WALLET", "NOT_CANCELLABLE",
+  "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE", "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT",
+  "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST", "OFFER_ENDED", "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES", "ORDER_EXISTS",
+  "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE", "OVERDRAFT_CAP_EXCEEDED", "OWNER_CONFLICT", "PASSWORD_LOCKED",
+  "PASSWORD_NEEDED", "PASSWORD_NOT_SET", "PASSWORD_WRONG", "PAYEE_NOT_MERCHANT", "PAYMENT_DECLINED",
+  "PAYMENT_IN_PROGRESS", "PERIOD_CLOSED", "PERIOD_NOT_OVER", "PLAN_NOT_FOUND", "PLAN_TIME_OUT_OF_RANGE",
+  "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP", "RECORD_NOT_FOUND", "REFUND_EXCEEDED", "REFUND_EXISTS",
+  "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE", "REFUND_UNFUNDED", "REPAYMENT_IN_PROGRESS",
+  "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_ALREADY_REQUESTED", "RETURN_EXCEEDED", "RETURN_PERIOD_OVER",
+  "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED", "RISK_FUND_EXCEEDED", "ROTATION_IN_PROGRESS", "SAME_ACCOUNT",
   "SANDBOX_GATE_NOT_MET", "SCHEDULE_CONFLICT", "SCORE_CARD_NEEDED", "SCORE_EXISTS", "SCORE_FACE_NEEDED",
   "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED", "SERVICE_BREAKER_OPEN", "SERVICE_EXISTS",
   "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE", "SERVICE_STAGE_CONFLICT", "SERVICE_UNAVAILABLE",
-  "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "SIGNATURE_EXPIRED", "SIGNATURE_INVALID", "TABLE_TOO_SOON",
+  "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "SIGNATURE_EXPIRED", "SIGNATURE_INVALID", "TABLE_CHANGED", "TABLE_TOO_SOON",
   "TERMS_NOT_AGREED", "TOO_MANY_APPEALS", "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_BILLERS",
   "TOO_MANY_BILL_LINKS", "TOO_MANY_CARDS", "TOO_MANY_DEVICE_KEYS", "TOO_MANY_DISPUTES", "TOO_MANY_HOLDS",
   "TOO_MANY_LOOKUPS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_OPEN_BILLS", "TOO_MANY_PENDING", "TOO_MANY_PLANS",
   "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED",
   "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND",
   "TRANSACTION_TIMED_OUT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY",
-  "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED",
+  "UNVERIFIED_CARDS", "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED",
   "WALLET_NOT_PROTECTED",
+]);
+
+/** The routes that move money again under each new key. Every id is written as `{id}`. */
+export const PAYING_ROUTES: ReadonlySet<string> = new Set([
+  "/v1/accounts",
+  "/v1/accounts/{id}/cards/{id}:top-up",
+  "/v1/accounts/{id}/cards/{id}:withdraw",
+  "/v1/accounts/{id}/credit-lines/{id}/plans/{id}:prepay",
+  "/v1/accounts/{id}/credit-lines/{id}:convert",
+  "/v1/accounts/{id}/credit-lines/{id}:correct",
+  "/v1/accounts/{id}/credit-lines/{id}:draw",
+  "/v1/accounts/{id}/credit-lines/{id}:pay",
+  "/v1/accounts/{id}/credit-lines/{id}:repay",
+  "/v1/accounts/{id}:pay",
+  "/v1/charges/{id}:refund",
+  "/v1/charges/{id}:return-share",
+  "/v1/charges/{id}:share",
+  "/v1/credit-refunds",
+  "/v1/envelopes",
+  "/v1/holds",
+  "/v1/holds/{id}:post",
+  "/v1/income-payouts",
+  "/v1/multi-transfers",
+  "/v1/offers",
+  "/v1/repayments",
+  "/v1/transactions",
+  "/v1/transactions/{id}:reverse",
+  "/v1/transfers",
+  "/v1/transfers/{id}/reversals",
 ]);
 
 /** The values of `CallError.code`. A later release may add others. */
@@ -173,6 +203,8 @@ export const ErrorCode = {
   CREDIT_SUSPENDED: "CREDIT_SUSPENDED",
   /** Send the amount in the currency of the accounts. All of them must have the same currency. */
   CURRENCY_MISMATCH: "CURRENCY_MISMATCH",
+  /** Have the operator name the currency in the table `limit_currencies`. Then use a new idempotency key. */
+  CURRENCY_WITHOUT_LIMITS: "CURRENCY_WITHOUT_LIMITS",
   /** Undo what you did for the events from the named time on, then read again from that time. */
   CURSOR_LOST: "CURSOR_LOST",
   /** Offer the customer another way to pay until the service is live. */
@@ -195,6 +227,8 @@ export const ErrorCode = {
   DISK_MISMATCH: "DISK_MISMATCH",
   /** Check the activity's id. The dispute may have ended. */
   DISPUTE_NOT_FOUND: "DISPUTE_NOT_FOUND",
+  /** Uphold or reject the line's disputes, then use a new idempotency key. */
+  DISPUTE_OPEN: "DISPUTE_OPEN",
   /** Operators: the shard's replicas have diverged and it has stopped accepting writes. Compare their digests before you do anything else. */
   DIVERGED: "DIVERGED",
   /** Retry with the same idempotency key on another connection. This server is shutting down. */
@@ -225,6 +259,8 @@ export const ErrorCode = {
   HANDLE_NOT_FOUND: "HANDLE_NOT_FOUND",
   /** To move it, find that wallet and remove its handle. Then use a new idempotency key. */
   HANDLE_TAKEN: "HANDLE_TAKEN",
+  /** Send the header for the new URL, or `clear_header`, with a new idempotency key. */
+  HEADER_OMITTED: "HEADER_OMITTED",
   /** Check the holder's name and the card number, then start again with a new idempotency key. */
   HOLDER_NAME_MISMATCH: "HOLDER_NAME_MISMATCH",
   /** Do not retry. The hold was fully posted, was voided or has expired. */
@@ -357,6 +393,8 @@ export const ErrorCode = {
   OWNER_CONFLICT: "OWNER_CONFLICT",
   /** Send the token from the previous page of the same list, unchanged, or omit it to get the first page. */
   PAGE_TOKEN_INVALID: "PAGE_TOKEN_INVALID",
+  /** The legs in `paid_legs` are paid, and those in `returned_legs` came back. Fix the cause, then send only the returned legs, with a new idempotency key. */
+  PARTLY_PAID: "PARTLY_PAID",
   /** Wait until the time given in the error, or ask an operator to reset the payment password. */
   PASSWORD_LOCKED: "PASSWORD_LOCKED",
   /** Send it again with a new idempotency key, and with the password in its password field (--password). If it has no such field, check the password first: a check is good for one request within five minutes. Close a protected wallet with SweepWallet (paycore closure sweep). */
@@ -365,7 +403,7 @@ export const ErrorCode = {
   PASSWORD_NOT_SET: "PASSWORD_NOT_SET",
   /** Ask the customer to re-enter the payment password, and send it with a new idempotency key. Five wrong attempts in a row lock the password for three hours. */
   PASSWORD_WRONG: "PASSWORD_WRONG",
-  /** Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets. */
+  /** Pay from the wallet, or draw the amount first. A shop needs an account with none of these, or one with buckets. */
   PAYEE_NOT_MERCHANT: "PAYEE_NOT_MERCHANT",
   /** Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore. */
   PAYMENT_DECLINED: "PAYMENT_DECLINED",
@@ -407,6 +445,8 @@ export const ErrorCode = {
   REFUND_TOO_LATE: "REFUND_TOO_LATE",
   /** The merchant's deposits for the refund kept expiring. Check the cluster's health, then send the refund under a new key. */
   REFUND_UNFUNDED: "REFUND_UNFUNDED",
+  /** Wait until that repayment has ended, read the bill again, and use a new idempotency key. */
+  REPAYMENT_IN_PROGRESS: "REPAYMENT_IN_PROGRESS",
   /** Add a node first. The remaining nodes are too few to keep the replication factor, or its spread over zones. */
   REPLICATION_AT_RISK: "REPLICATION_AT_RISK",
   /** Retry when the replica has caught up. It still needs log entries or a snapshot. */
@@ -417,7 +457,7 @@ export const ErrorCode = {
   REPLICA_ROLE: "REPLICA_ROLE",
   /** Wait for the lender's answer. */
   RESTRUCTURING_REQUESTED: "RESTRUCTURING_REQUESTED",
-  /** The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice. */
+  /** The payee could not be credited, so the money was returned to the payer. Fix the cause, then retry with a new idempotency key. */
   RETURNED: "RETURNED",
   /** Agree any further return with the merchant. */
   RETURN_ALREADY_REQUESTED: "RETURN_ALREADY_REQUESTED",
@@ -437,6 +477,8 @@ export const ErrorCode = {
   RISK_FUND_EXCEEDED: "RISK_FUND_EXCEEDED",
   /** Retry later with the same idempotency key. The risk review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied. */
   RISK_HELD: "RISK_HELD",
+  /** Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key. */
+  ROTATION_IN_PROGRESS: "ROTATION_IN_PROGRESS",
   /** Check the path. /openapi.json lists all routes. */
   ROUTE_NOT_FOUND: "ROUTE_NOT_FOUND",
   /** Use different accounts for the payer and the payee. */
@@ -481,6 +523,8 @@ export const ErrorCode = {
   SIGNATURE_INVALID: "SIGNATURE_INVALID",
   /** Retry later with the same idempotency key. Operators: the shard has had no update from the meta group for an hour; check that the meta group has a leader. */
   TABLES_STALE: "TABLES_STALE",
+  /** Read the table again, and send a request that is based on it. The idempotency key stays free. */
+  TABLE_CHANGED: "TABLE_CHANGED",
   /** Check the table name. No table with this name is built in or in effect at the requested time. */
   TABLE_NOT_FOUND: "TABLE_NOT_FOUND",
   /** Use a later effective time and a new idempotency key. A table must be published or withdrawn at least one hour before it takes effect. */
@@ -549,6 +593,8 @@ export const ErrorCode = {
   UNCLAIMED_STILL_OWED: "UNCLAIMED_STILL_OWED",
   /** Use an ISO 4217 currency code that has a defined minor unit, such as CNY. */
   UNKNOWN_CURRENCY: "UNKNOWN_CURRENCY",
+  /** Verify or unbind them (`paycore card verify`). If you have verified the holder yourself, set `keep_unverified_cards`. The idempotency key stays free. */
+  UNVERIFIED_CARDS: "UNVERIFIED_CARDS",
   /** Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or replace one that is lost. `paycore cluster status` names it. */
   UPGRADING: "UPGRADING",
   /** Use today or an earlier date, with a new idempotency key. */

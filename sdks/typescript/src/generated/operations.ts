@@ -313,8 +313,8 @@ export class Operations {
   }
 
   /** Download all that is kept about a wallet. */
-  downloadPersonalData(id: string, options?: Options): Promise<Uint8Array> {
-    return this.#transport.download({ method: "GET", route: "/v1/accounts/{id}/personal-data", safety: "read", ids: [id] }, options);
+  downloadPersonalData(id: string, query: Input<Schemas["DownloadPersonalDataQuery"]> = {}, options?: Options): Promise<Uint8Array> {
+    return this.#transport.download({ method: "GET", route: "/v1/accounts/{id}/personal-data", safety: "read", ids: [id], query }, options);
   }
 
   /** Moves leadership off a node and keeps it off, also across restarts. */
@@ -1207,7 +1207,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/audit:run", safety: "unkeyed", body }, options);
   }
 
-  /** Replaces all of an open account's metadata. */
+  /** Sets an open account's metadata. */
   setAccountMetadata(id: string, body: Input<Schemas["SetAccountMetadata"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}:set-metadata", safety: "keyed", ids: [id], body }, options);
   }
@@ -1247,7 +1247,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/closure:set-dormancy", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Creates or replaces an account's webhook endpoint. */
+  /** Creates or changes an account's webhook endpoint, and keeps the settings that the request omits. */
   setEndpoint(id: string, body: Input<Schemas["SetEndpoint"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/endpoint:set", safety: "keyed", ids: [id], body }, options);
   }

@@ -28,7 +28,7 @@ export interface Schemas {
     available: Schemas["Balance"];
     /** When it was opened, in log time. */
     create_time: string;
-    /** The name of the kind where `kind` is only the nearest one, such as `overdraft`, `external` or `principal_receivable`. */
+    /** The name of the kind where `kind` is only the nearest one, such as `principal_receivable`. It also repeats `overdraft` and `external`. */
     exact_kind?: string;
     /** The active freezes. */
     freezes: Schemas["Freeze"][];
@@ -78,8 +78,8 @@ export interface Schemas {
    *   - `bank_in`: Receivable from a bank for its collections.
    *   - `endpoint`: The control account for webhook endpoints. Always zero.
    *   - `reserve`: A bank's net settlements: inflows less outflows.
-   *   - `overdraft`: An account that may go below zero, as far as its limit. Only in requests: it is read as a wallet with an `exact_kind`.
-   *   - `external`: The same, for the mirror of money outside, such as a bank account or an asset's issuer. Only in requests.
+   *   - `overdraft`: An account that may go below zero, as far as its limit.
+   *   - `external`: The same, for the mirror of money outside, such as a bank account or an asset's issuer.
    */
   AccountKind: "unspecified" | "wallet" | "opening" | "due_to" | "due_from" | "suspense" | "envelope" | "unclaimed" | "offer" | "repayment" | "bank_out" | "late" | "charge" | "fees" | "customer" | "bank_in" | "endpoint" | "reserve" | "overdraft" | "external";
   /** The newest page of one account's statement. */
@@ -375,6 +375,11 @@ export interface Schemas {
      *   If the payment creates an order, responses name that order.
      */
     payee?: string;
+    /**
+     * For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
+     *   Responses omit them.
+     */
+    receivers?: Schemas["DirectedShare"][];
   };
   /** One payment of an authorization. */
   AuthorizedPaymentObject: {
@@ -397,6 +402,11 @@ export interface Schemas {
      *   If the payment creates an order, responses name that order.
      */
     payee: string;
+    /**
+     * For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
+     *   Responses omit them.
+     */
+    receivers?: Schemas["DirectedShareObject"][];
   };
   /** A card's autopay settings and status. */
   Autopay: {
@@ -876,6 +886,8 @@ export interface Schemas {
   ClosePeriod: {
     /** The last closed day: yesterday or earlier. */
     closed_through: string;
+    /** Allows an earlier day than before, which reopens the days after it. */
+    reopen?: boolean;
   };
   /** The days that take no more back-dated postings. */
   ClosedPeriod: {
@@ -1217,6 +1229,8 @@ export interface Schemas {
     can_set_first_password?: boolean;
     /** A name that the customer will recognize, such as the device's. At most 64 bytes. */
     label?: string;
+    /** The screen that `wallet_url` opens, such as a sign-in link's `return_to`. Default: `/`. */
+    route?: string;
     /** How long it is valid: at most 24 hours. Default: 30 minutes. */
     ttl_ms?: bigint;
   };
@@ -1432,6 +1446,14 @@ export interface Schemas {
     name: string;
   };
   /**
+   * What the revocation of an API key does to sessions and merchant keys.
+   *
+   *   - `unspecified`: Not set.
+   *   - `keep`: They stay valid, as for a routine rotation.
+   *   - `end`: The key has leaked. All that its tenant has are ended, or every tenant's for an `admin` key. It takes three seconds.
+   */
+  CredentialAction: "unspecified" | "keep" | "end";
+  /**
    * The kind of a credential.
    *
    *   - `unspecified`: Not set.
@@ -1586,6 +1608,8 @@ export interface Schemas {
     minimum?: Schemas["Balance"];
     /** Counted from 1. */
     number: bigint;
+    /** What is left of this bill alone. */
+    outstanding?: Schemas["Balance"];
     /** What was overdue from earlier bills. */
     past_due?: Schemas["Balance"];
     /** The principal billed. */
@@ -2014,7 +2038,10 @@ export interface Schemas {
     debit_balances: Schemas["Balance"];
     /** The sum of the lines' debits. */
     debits: Schemas["Balance"];
-    /** Whether those two are equal. If not, the accounts' stored balances disagree with the journal. */
+    /**
+     * Whether those two are equal. If not, the accounts' stored balances disagree with the journal. Also false in an
+     *   unchecked report, which has the line `brought_forward`.
+     */
     is_balanced: boolean;
     /** The groups in the order of their values, then the other accounts, then the counterparts. */
     lines: Schemas["TrialBalanceLine"][];
@@ -2121,7 +2148,7 @@ export interface Schemas {
     status: bigint;
     /** When the result was recorded, in log time. */
     time: string;
-    /** The attempt's number, from 1. */
+    /** The attempt's number, from 1. All daily retries have 17. */
     tries: bigint;
   };
   /**
@@ -2168,6 +2195,13 @@ export interface Schemas {
     amount?: Schemas["Money"];
     /** The amount: 1 to 20,000 minor units of the envelope's currency. */
     units_minor?: bigint;
+  };
+  /** One receiver's share of a directed envelope. */
+  DirectedShareObject: {
+    /** The receiver: `accounts/acc_…`. */
+    account: string;
+    /** The amount: 1 to 20,000 minor units of the envelope's currency. */
+    units_minor: bigint;
   };
   /** A node, as it reported itself. */
   DirectoryNode: {
@@ -2229,6 +2263,10 @@ export interface Schemas {
   DownloadBillQuery: {
     /** The kind of bill */
     kind: Schemas["BillKind"];
+  };
+  DownloadPersonalDataQuery: {
+    /** Add what the customer may not see. Not for a session */
+    internal?: boolean;
   };
   /** Drains a node. */
   DrainNode: {
@@ -2687,7 +2725,7 @@ export interface Schemas {
     start_date?: string;
     /** At most 366 days after the start. Defaults to a month after it. */
     first_due_date?: string;
-    /** Round an exact half to the even neighbour, instead of up. */
+    /** Round an exact half to the even neighbour, as a product does by default. `false` rounds it up. Defaults to `true`. */
     half_even?: boolean;
     /** Round equal parts to the nearest unit, instead of down. */
     nearest_parts?: boolean;
@@ -2749,6 +2787,11 @@ export interface Schemas {
     to?: string;
     /** A metadata key. The accounts that have it get one line for each of its values. */
     group_by?: string;
+    /**
+     * If the archive cannot be read, leave out the postings before the first day instead of failing with
+     *   `ARCHIVE_UNAVAILABLE`. Such a report checks nothing.
+     */
+    allow_unchecked?: boolean;
   };
   /** A release to a sample of the customers. */
   GrayRelease: {
@@ -2846,7 +2889,7 @@ export interface Schemas {
   };
   /** A loan as it was taken over. */
   ImportedLoan: {
-    /** Whether a loan with this id was imported before. Nothing has changed then, and the figures are those of that import. */
+    /** Whether this loan was imported before. Nothing has changed then. The same id with other figures gets `INVALID_FIELD`. */
     already_imported: boolean;
     /** What was unpaid of the periods due before the import, with the penalties. */
     arrears?: Schemas["Balance"];
@@ -2945,7 +2988,7 @@ export interface Schemas {
   IssuedCredential: {
     /** The credential. */
     credential: Schemas["Credential"];
-    /** Whether this is the result of an earlier request with the same key. It may have been revoked since. */
+    /** Whether this is the result of an earlier request with the same key. */
     replayed?: boolean;
     /** The bearer token. Only a retry with the same idempotency key shows it again. */
     secret: string;
@@ -3017,7 +3060,7 @@ export interface Schemas {
     debit_account?: string;
     /**
      * The leg's index in the held transaction's `legs`, from 0.
-     *   If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+     *   It needs both of the leg's accounts, unless there only ever was one leg.
      */
     leg: bigint;
   };
@@ -3031,7 +3074,7 @@ export interface Schemas {
     debit_account?: string;
     /**
      * The leg's index in the original's `legs`, from 0.
-     *   If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+     *   It needs both of the leg's accounts, unless there only ever was one leg.
      */
     leg: bigint;
   };
@@ -3824,8 +3867,8 @@ export interface Schemas {
     shard: bigint;
   };
   /**
-   * Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
-   *   (`RETURNED`). The other legs stay paid, so resend only those in the error's `returned_legs`.
+   * Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded.
+   *   If others stay paid, the error is `PARTLY_PAID`, and lists `paid_legs` and `returned_legs`.
    */
   MultiTransfer: {
     /** ISO 4217 currency code. All accounts must have this currency. */
@@ -3989,6 +4032,9 @@ export interface Schemas {
   } | {
     /** The attempt got no outcome from the ledger. Not final: the same key can be sent again. */
     failed: Schemas["Failed"];
+  } | {
+    /** Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`. */
+    partly_paid: Schemas["Rejected"];
   };
   /** The outcomes of a batch. */
   Outcomes: {
@@ -4063,7 +4109,7 @@ export interface Schemas {
   PayOffCredit: {
     /** A bound card to pay from. Defaults to the wallet. */
     card?: string;
-    /** The quoted price. A higher one is refused. */
+    /** The quoted price. A higher one is refused. Required if the product charges for repaying a plan early. */
     quoted?: Schemas["Money"];
   };
   /** Pays out income. */
@@ -4113,6 +4159,8 @@ export interface Schemas {
   };
   /** Pays many wallets from one account. */
   Payroll: {
+    /** Pay a new id although the batch has sent its account the same amount under an id that this call lacks. */
+    allow_repeats?: boolean;
     /** The control total. Must equal the sum of the rows in this request. */
     amount: Schemas["Money"];
     /** The batch's name: 1 to 64 bytes, without white space. */
@@ -4238,8 +4286,8 @@ export interface Schemas {
     written_off_minor: bigint;
   };
   /**
-   * How the payer chose the repayment amount. It is not verified, because the bill may have changed since the payer saw
-   *   it.
+   * How the payer chose the repayment amount. `full` and `minimum` get `REPAYMENT_IN_PROGRESS` while another repayment
+   *   of the card is under way. The amount is not compared with the bill, which may have changed since the payer saw it.
    *
    *   - `full`: The full amount due.
    *   - `minimum`: The minimum payment.
@@ -4269,8 +4317,10 @@ export interface Schemas {
   PostTransaction: {
     /** An amount to divide among the legs in proportion. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
-    /** Amounts to post of single legs. The other legs post nothing. Over gRPC, an empty list counts as absent. */
+    /** Amounts to post of single legs. Name every leg, or set `release_other_legs`. Over gRPC, an empty list counts as absent. */
     legs?: Schemas["LegPost"][];
+    /** Releases the legs that `legs` leaves out, so that they post nothing. */
+    release_other_legs?: boolean;
   };
   /** The outcome of a request that the ledger applied. */
   Posted: {
@@ -4431,7 +4481,10 @@ export interface Schemas {
   /** Promotes a service. */
   PromoteService: Record<string, never>;
   /** Switches protection on. */
-  ProtectWallet: Record<string, never>;
+  ProtectWallet: {
+    /** States that you have verified the holder of each card that was bound without `VerifyCard`. */
+    keep_unverified_cards?: boolean;
+  };
   /** An account's authorizations and limits. */
   Protection: {
     /** The bound authorizations that can still be used, the oldest first. */
@@ -4810,7 +4863,7 @@ export interface Schemas {
     event: string;
     /** The time of the next attempt, in log time. */
     next_time: string;
-    /** The number of attempts so far. */
+    /** The number of attempts so far, up to 16. */
     tries: bigint;
   };
   /** Returns an offer to its sender. Has no fields. */
@@ -4863,7 +4916,10 @@ export interface Schemas {
     step: Schemas["ServiceReviewStep"];
   };
   /** Revokes an API key. */
-  RevokeApiKey: Record<string, never>;
+  RevokeApiKey: {
+    /** What becomes of sessions and merchant keys. Required if the key could create some. */
+    credentials?: Schemas["CredentialAction"];
+  };
   /** Ends an authorization. */
   RevokeAuthorization: Record<string, never>;
   /** Ends a credential. */
@@ -4892,9 +4948,15 @@ export interface Schemas {
    */
   RiskFundKind: "unspecified" | "deposit" | "advance" | "cash_deposit" | "estimate_order_cost";
   /** Rotates an endpoint's keys. The previous keys stay in use for 24 hours. */
-  RotateEndpointSecret: Record<string, never>;
+  RotateEndpointSecret: {
+    /** Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys. */
+    revoke_old_keys?: boolean;
+  };
   /** Rotates the keys of the tenant's endpoint. */
-  RotateTenantEndpointSecret: Record<string, never>;
+  RotateTenantEndpointSecret: {
+    /** Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys. */
+    revoke_old_keys?: boolean;
+  };
   /** The progress of a rush. It sends requests in rounds, and checks the invariants between rounds and at its end. */
   Rush: {
     /** How many times the invariants were checked. */
@@ -5386,10 +5448,12 @@ export interface Schemas {
   ServiceStage: "unspecified" | "applied" | "auditing" | "to_be_signed" | "sandbox" | "gray" | "live" | "suspended" | "rejected" | "offboarded";
   /** Replaces an account's metadata. */
   SetAccountMetadata: {
-    /** Up to 20 pairs, with at most 2,048 bytes of keys and values. Pairs that are not listed are removed. */
+    /** Up to 20 pairs, with at most 2,048 bytes of keys and values. Leaving out a key that the account has needs `remove_others`. */
     metadata?: {
       [key: string]: string;
     };
+    /** Removes the pairs that are not listed. */
+    remove_others?: boolean;
   };
   /** Sets up autopay for a card. */
   SetAutopay: {
@@ -5457,7 +5521,14 @@ export interface Schemas {
   };
   /** Creates a webhook endpoint, or replaces all its settings. */
   SetEndpoint: {
-    /** A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one. */
+    /** Deliver postings again, unless `without_postings` is set. */
+    clear_filter?: boolean;
+    /** Remove the header, unless `header` is set. */
+    clear_header?: boolean;
+    /**
+     * A header for every delivery, for receivers behind authentication. An earlier one is kept for the same URL.
+     *   Another URL needs this or `clear_header`.
+     */
     header?: Schemas["EndpointHeader"];
     /** The receiver's public `https` URL, at most 512 bytes. */
     url: string;
@@ -5501,7 +5572,7 @@ export interface Schemas {
     /**
      * The `owner` that the account was opened with. Setting it permanently pools the limits and the fee-free quota across
      *   that person's accounts in this currency, at most 16. It needs `[passwords]`, because it is stored under a secret.
-     *   Empty leaves it unchanged.
+     *   Empty means the owner that was recorded when the account was opened, if any.
      */
     owner?: string;
   };
@@ -5589,9 +5660,16 @@ export interface Schemas {
   };
   /** Sets the tenant's endpoint. All earlier settings are replaced. */
   SetTenantEndpoint: {
-    /** A header for every delivery. Its value is stored encrypted and never returned. */
+    /** Deliver all types, unless `types` is set. */
+    clear_filter?: boolean;
+    /** Remove the header, unless `header` is set. */
+    clear_header?: boolean;
+    /**
+     * A header for every delivery. Its value is stored encrypted and never returned. An earlier one is kept for the same URL.
+     *   Another URL needs this or `clear_header`.
+     */
     header?: Schemas["EndpointHeader"];
-    /** Only events of these types, such as `charge.paid` or `charge.*`. None means all. */
+    /** Only events of these types, such as `charge.paid` or `charge.*`. None keeps the filter, and a new endpoint has none. */
     types?: string[];
     /** The receiver's public `https` URL. */
     url: string;
@@ -5623,7 +5701,7 @@ export interface Schemas {
   SettleCreditPlan: {
     /** A bound card to pay from. Defaults to the wallet. */
     card?: string;
-    /** The quoted price. A higher one is refused. */
+    /** The quoted price. A higher one is refused. Required if the product charges for repaying a plan early. */
     quoted?: Schemas["Money"];
   };
   /** Shares a card's reminders. */
@@ -6085,7 +6163,7 @@ export interface Schemas {
     group?: string;
     /**
      * For accounts: `group`, `wallet`, `overdraft` or `external`. For a counterpart: `opening`, `in_transit`, `bank`,
-     *   `operator`, `other_tenants`, or a product such as `envelope` or `charge`. While the archive cannot be read,
+     *   `operator`, `other_tenants`, or a product such as `envelope` or `charge`. In an unchecked report,
      *   `brought_forward` stands for all counterparts of the postings before the first day. More may be added.
      */
     kind: string;
