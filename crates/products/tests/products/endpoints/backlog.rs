@@ -128,7 +128,10 @@ fn events_outlast_an_outage_of_days_and_are_given_up_after_a_month() {
         leader.run.pass(2 * DAY_MS);
         leader.send_all(200);
         let given_up = leader.run.body().given_up().map_or(0, |it| it.count);
-        assert_eq!((leader.run.taken.len() as u64, given_up), (taken, 140 - taken), "{days} days");
+        // The shop's charges settle after 30 days, and add events of their own.
+        let early = leader.attempts.keys().take(140);
+        let arrived = early.filter(|event| leader.run.taken.contains(&event.place)).count();
+        assert_eq!((arrived as u64, given_up), (taken, 140 - taken), "{days} days");
     }
 }
 
