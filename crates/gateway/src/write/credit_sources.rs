@@ -11,7 +11,8 @@
 //! source [fences](super::rival_keys) all before it. All sources read the further ones after them, where an earlier release may have
 //! paid without a fence.
 //!
-//! A plain transfer pays from the wallet too. It checks nothing, so that it stays fast, and a purchase with credit fences its key.
+//! A plain transfer pays from the wallet too. It checks nothing, so that it stays fast. A purchase with credit fences its key, and
+//! so does a payment to an account. One to a charge need not, since a charge is paid once.
 
 use std::collections::BTreeSet;
 
@@ -57,11 +58,16 @@ pub(super) fn sources(intent: &Intent, directory: &Directory) -> Vec<ScopedKey> 
     orders.into_iter().map(|order| ScopedKey { subject: order.to_u128(), ..own }).collect()
 }
 
-/// For a purchase with credit, its key as a transfer from the borrower's wallet.
+/// For a purchase with credit or a payment to an account, its key as a transfer from the same wallet.
 pub(super) fn rival_transfer(intent: &Intent, sources: &[ScopedKey]) -> Option<ScopedKey> {
     let first = sources.first()?;
     let [transfer, wallet] = scopes(&intent.request, payer(intent));
-    (*first == wallet && intent.request.scoped_key() != wallet).then_some(transfer)
+    let pays_account = || {
+        matches!(intent.request.command.bare(), Command::Act { action, .. }
+            if matches!(get_hot(action), Ok(customer::Action::Pay(it)) if OrderId::of_payee(it.payee).is_none()))
+    };
+    (*first == wallet && (intent.request.scoped_key() != wallet || pays_account()))
+        .then_some(transfer)
 }
 
 enum Use {

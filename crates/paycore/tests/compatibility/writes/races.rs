@@ -71,7 +71,11 @@ fn check_credit(site: &Site, scene: &mut Scene, phase: Phase) {
     let pay = |amount: u32| format!("Pay payer_account:'$a' payee:'$m' amount ¥{amount}");
     let transfer =
         |amount: u32| format!("Transfer debit_account:'$a' credit_account:'$m' amount ¥{amount}");
-    let mut pairs = vec![[pay(100), buy("pay-later")], [transfer(100), buy("pay-later")]];
+    let mut pairs = vec![
+        [pay(100), buy("pay-later")],
+        [transfer(100), buy("pay-later")],
+        [transfer(100), pay(100)],
+    ];
     for product in &products[1..] {
         pairs.push(["pay-later", *product].map(|it| format!("DrawCredit {}", line(it))));
     }
