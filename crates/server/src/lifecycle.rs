@@ -277,7 +277,9 @@ fn read_banks(ledger: &Ledger, readings: &mut Vec<Reading>) {
             }
             AccountKind::Reserve(bank) => {
                 let reserve = ledger.account(&kind.system_id(currency, shards.first_slot(shard)));
-                (bank, Reading::new(series::SETTLEMENTS, float(reserve.map_or(0, |it| it.version))))
+                // An account begins at version 1, and only settlements change a reserve.
+                let settlements = reserve.map_or(0, |it| it.version.saturating_sub(1));
+                (bank, Reading::new(series::SETTLEMENTS, float(settlements)))
             }
             _ => continue,
         };
