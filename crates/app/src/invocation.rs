@@ -67,13 +67,11 @@ impl Invocation {
             Streams::of_process(),
         );
         // Not the endpoint: a rerun after a gateway's failure often names another gateway.
-        let asked = serde_json::json!([
-            file.map(|file| file.display().to_string()),
-            settings.client.tenant,
-            typed.words
-        ]);
-        let digest = xxhash_rust::xxh3::xxh3_64(asked.to_string().as_bytes());
-        let unanswered = Arc::new(Unanswered::new(digest, typed.idempotency_key));
+        let (file, tenant) = (file.map(|file| file.display().to_string()), &settings.client.tenant);
+        let [scope, digest] =
+            [serde_json::json!([file, tenant]), serde_json::json!([file, tenant, typed.words])]
+                .map(|asked| xxhash_rust::xxh3::xxh3_64(asked.to_string().as_bytes()));
+        let unanswered = Arc::new(Unanswered::new(scope, digest, typed.idempotency_key));
         let context = global.context.clone();
         Ok(Self { screen, settings, layers, connection, unanswered, context })
     }

@@ -2,8 +2,11 @@
 //!
 //! Running such a command again could be a retry or a second payment, so it is refused, with the key that resumes it.
 //!
-//! A record is an empty file named `DIGEST.KEY`, where the digest is of the command. It is made before the request is sent, so
-//! it outlives a kill. Its command locks it while running, which lets equal commands run in parallel.
+//! A record is an empty file named `DIGEST.KEY`. It is made before the request is sent, so it outlives a kill. Its command locks it
+//! while running, which lets equal commands run in parallel.
+//!
+//! A payment has two records. The digest of its request catches other words, such as `15` for `15.00`. That of its words catches
+//! another request, such as one to an alias that has moved. The records of a partly paid transfer stay.
 
 use std::fs::{self, File};
 use std::io;
@@ -18,30 +21,58 @@ use wire::catalogue::{self, Kind};
 use crate::exit::{Failure, INTERNAL, UNKNOWN};
 
 /// Each write lists the records. Beyond this many, the oldest are dropped.
-const RECORDS_MAX: usize = 10_000;
+const RECORDS_MAX: usize = 20_000;
 
-/// The record of one command.
+/// The records of one command.
 #[derive(Debug)]
 pub struct Unanswered {
-    /// Equal for commands that ask for the same thing.
-    digest: u64,
+    /// Equal for commands of one context and tenant.
+    scope: u64,
+    words: Record,
+    request: OnceLock<Record>,
     /// The value of `--idempotency-key`.
     given_key: Option<String>,
-    own: OnceLock<(PathBuf, File)>,
     has_posted: AtomicBool,
 }
 
+#[derive(Debug)]
+struct Record {
+    /// Equal for commands that ask for the same thing.
+    digest: u64,
+    own: OnceLock<(PathBuf, File)>,
+}
+
 impl Unanswered {
-    pub(crate) const fn new(digest: u64, given_key: Option<String>) -> Self {
-        Self { digest, given_key, own: OnceLock::new(), has_posted: AtomicBool::new(false) }
+    pub(crate) const fn new(scope: u64, words: u64, given_key: Option<String>) -> Self {
+        Self {
+            scope,
+            words: Record::new(words),
+            request: OnceLock::new(),
+            given_key,
+            has_posted: AtomicBool::new(false),
+        }
     }
 
     /// Records an invented key before its request is sent. A disk that takes no record stops no payment.
     ///
     /// # Errors
-    /// When an earlier run of this command ended without an answer.
+    /// When an earlier run of this command ended without an answer, or was partly paid.
     pub fn begin(&self, key: &str) -> Result<(), Failure> {
-        folder().map_or(Ok(()), |folder| self.begin_in(&folder, key))
+        let earlier = folder().and_then(|folder| self.words.begin(&folder, key));
+        earlier.map_or(Ok(()), |earlier| Err(Self::refusal(&earlier)))
+    }
+
+    /// Like [`Self::begin`] for the payment that is about to be sent, however it was typed. Returns the earlier run's key.
+    pub fn begin_request(&self, fingerprint: u64, key: &str) -> Option<String> {
+        self.begin_request_in(&folder()?, fingerprint, key)
+    }
+
+    /// The error of a command that repeats the one with the key `earlier`.
+    pub fn refusal(earlier: &str) -> Failure {
+        let what = "an earlier run of this command may have taken effect; this one sent nothing";
+        Failure::coded("OUTCOME_UNKNOWN", what).with_key(earlier).with_hint(format!(
+            "resume it with --idempotency-key {earlier}, which takes effect once; to do it a second time, pass a new key"
+        ))
     }
 
     /// Notes that the request took effect, so that a later error of the command does not invite a second payment.
@@ -49,42 +80,84 @@ impl Unanswered {
         self.has_posted.store(true, Ordering::Relaxed);
     }
 
-    /// Deletes the record that the command made or resumed, unless its user still lacks the answer.
+    /// Deletes the records that the command made or resumed, unless a rerun could still pay twice.
     pub fn end(&self, failure: Option<&Failure>) {
-        if (self.own.get().is_some() || self.given_key.is_some())
+        if (self.records().any(|it| it.own.get().is_some()) || self.given_key.is_some())
             && let Some(folder) = folder()
         {
             self.end_in(&folder, failure);
         }
     }
 
-    fn begin_in(&self, folder: &Path, key: &str) -> Result<(), Failure> {
-        if self.own.get().is_some() {
-            return Ok(());
+    fn begin_request_in(&self, folder: &Path, fingerprint: u64, key: &str) -> Option<String> {
+        let request = self.request.get_or_init(|| Record::new(self.scope ^ fingerprint));
+        if self.given_key.is_some() {
+            return None;
         }
-        let entries = folder.read_dir().into_iter().flatten().flatten();
-        let mut names: Vec<_> =
-            entries.filter_map(|it| it.file_name().into_string().ok()).collect();
-        // An invented key begins with its time.
-        names.sort_by(|one, other| one.rsplit('.').next().cmp(&other.rsplit('.').next()));
-        let prefix = self.name("");
+        let earlier = request.begin(folder, key)?;
+        self.delete_own();
+        Some(earlier)
+    }
+
+    fn end_in(&self, folder: &Path, failure: Option<&Failure>) {
+        let may_have_posted = self.given_key.is_some() || self.has_posted.load(Ordering::Relaxed);
+        let is_settled = failure.is_none_or(|failure| {
+            match failure.code().and_then(catalogue::find).map(|entry| &entry.kind) {
+                Some(Kind::Rejection) => true,
+                Some(Kind::PartlyPaid) => false,
+                _ => !(may_have_posted || matches!(failure.exit(), UNKNOWN | INTERNAL)),
+            }
+        });
+        if !is_settled {
+            return;
+        }
+        self.delete_own();
+        if let Some(key) = self.given_key.as_ref().filter(|key| !key.contains('/'))
+            && self.records().any(|record| folder.join(record.name(key)).exists())
+        {
+            // The earlier run may have had other words.
+            let suffix = format!(".{key}");
+            for name in names(folder).iter().filter(|name| name.ends_with(&suffix)) {
+                drop(fs::remove_file(folder.join(name)));
+            }
+        }
+    }
+
+    fn records(&self) -> impl Iterator<Item = &Record> {
+        std::iter::once(&self.words).chain(self.request.get())
+    }
+
+    fn delete_own(&self) {
+        for (path, _) in self.records().filter_map(|record| record.own.get()) {
+            drop(fs::remove_file(path));
+        }
+    }
+}
+
+impl Record {
+    const fn new(digest: u64) -> Self {
+        Self { digest, own: OnceLock::new() }
+    }
+
+    /// Makes the record, or returns the key of an abandoned one with the same digest.
+    fn begin(&self, folder: &Path, key: &str) -> Option<String> {
+        if self.own.get().is_some() {
+            return None;
+        }
+        let (names, prefix) = (names(folder), self.name(""));
         let equal = names.iter().filter(|name| name.starts_with(&prefix));
         let mut abandoned = equal.filter(|name| is_abandoned(&folder.join(name)));
         if let Some(earlier) = abandoned.find_map(|name| name.strip_prefix(&prefix)) {
-            let what =
-                "an earlier run of this command may have taken effect; this one sent nothing";
-            return Err(Failure::coded("OUTCOME_UNKNOWN", what).with_key(earlier).with_hint(format!(
-                "resume it with --idempotency-key {earlier}, which takes effect once; to do it a second time, pass a new key"
-            )));
+            return Some(earlier.to_owned());
         }
         for oldest in names.iter().rev().skip(RECORDS_MAX.saturating_sub(1)) {
             drop(fs::remove_file(folder.join(oldest)));
         }
-        drop(self.record(folder, key));
-        Ok(())
+        drop(self.create(folder, key));
+        None
     }
 
-    fn record(&self, folder: &Path, key: &str) -> io::Result<()> {
+    fn create(&self, folder: &Path, key: &str) -> io::Result<()> {
         // It is locked before it gets its name, or a parallel command could take it for abandoned.
         let (draft, path) = (folder.join(key), folder.join(self.name(key)));
         let file = File::create_new(&draft)?;
@@ -94,24 +167,18 @@ impl Unanswered {
         File::open(folder)?.sync_all()
     }
 
-    fn end_in(&self, folder: &Path, failure: Option<&Failure>) {
-        let may_have_posted = self.given_key.is_some() || self.has_posted.load(Ordering::Relaxed);
-        let is_answered = failure.is_none_or(|failure| {
-            let entry = failure.code().and_then(catalogue::find);
-            entry.is_some_and(|entry| entry.kind == Kind::Rejection)
-                || !(may_have_posted || matches!(failure.exit(), UNKNOWN | INTERNAL))
-        });
-        let given = self.given_key.as_ref().filter(|key| !key.contains('/'));
-        let resumed = given.map(|key| folder.join(self.name(key)));
-        let record = self.own.get().map(|(path, _)| path).or(resumed.as_ref());
-        if let Some(record) = record.filter(|_| is_answered) {
-            drop(fs::remove_file(record));
-        }
-    }
-
     fn name(&self, key: &str) -> String {
         format!("{:016x}.{key}", self.digest)
     }
+}
+
+/// The names of all records, oldest first.
+fn names(folder: &Path) -> Vec<String> {
+    let entries = folder.read_dir().into_iter().flatten().flatten();
+    let mut names: Vec<_> = entries.filter_map(|it| it.file_name().into_string().ok()).collect();
+    // An invented key begins with its time.
+    names.sort_by(|one, other| one.rsplit('.').next().cmp(&other.rsplit('.').next()));
+    names
 }
 
 /// Whether a record's command has ended and left it. One that got its answer deletes the file before it unlocks it.
@@ -137,8 +204,8 @@ mod tests {
 
     /// The key that a new run of the command is told to resume.
     fn refused_with(folder: &Path) -> Option<String> {
-        let run = Unanswered::new(1, None);
-        let refusal = run.begin_in(folder, "new").err();
+        let run = Unanswered::new(0, 1, None);
+        let refusal = run.words.begin(folder, "new").map(|key| Unanswered::refusal(&key));
         run.end_in(folder, refusal.as_ref());
         let json: serde_json::Value = serde_json::from_str(&refusal?.json().unwrap()).unwrap();
         json["error"]["idempotency_key"].as_str().map(str::to_owned)
@@ -147,16 +214,16 @@ mod tests {
     #[test]
     fn a_killed_command_blocks_only_its_equals_until_it_is_resumed_to_an_answer() {
         let home = tempfile::tempdir().unwrap();
-        let (folder, first) = (home.path(), Unanswered::new(1, None));
-        first.begin_in(folder, "k1").unwrap();
+        let (folder, first) = (home.path(), Unanswered::new(0, 1, None));
+        assert_eq!(first.words.begin(folder, "k1"), None);
         assert_eq!(refused_with(folder), None, "it is still running");
         drop(first);
         assert_eq!(refused_with(folder).as_deref(), Some("k1"));
-        Unanswered::new(2, None).begin_in(folder, "k2").unwrap();
+        assert_eq!(Unanswered::new(0, 2, None).words.begin(folder, "k2"), None);
 
         let resume = |key: &str, code: Option<&str>| {
             let failure = code.map(|code| Failure::coded(code, ""));
-            Unanswered::new(1, Some(key.to_owned())).end_in(folder, failure.as_ref());
+            Unanswered::new(0, 1, Some(key.to_owned())).end_in(folder, failure.as_ref());
             refused_with(folder).is_none()
         };
         assert!(!resume("other", None));
@@ -173,9 +240,10 @@ mod tests {
             ("NO_LEADER", true, true),
             ("INVALID_FIELD", false, false),
             ("PAYMENT_DECLINED", true, false),
+            ("PARTLY_PAID", false, true),
         ] {
-            let (home, run) = (tempfile::tempdir().unwrap(), Unanswered::new(1, None));
-            run.begin_in(home.path(), "k1").unwrap();
+            let (home, run) = (tempfile::tempdir().unwrap(), Unanswered::new(0, 1, None));
+            assert_eq!(run.words.begin(home.path(), "k1"), None);
             if has_posted {
                 run.posted();
             }
@@ -188,6 +256,6 @@ mod tests {
     #[test]
     fn a_folder_that_takes_no_record_stops_no_payment() {
         let home = tempfile::tempdir().unwrap();
-        assert_eq!(Unanswered::new(1, None).begin_in(&home.path().join("gone"), "k1"), Ok(()));
+        assert_eq!(Record::new(1).begin(&home.path().join("gone"), "k1"), None);
     }
 }

@@ -82,6 +82,11 @@ impl Client {
         read: impl Fn(R) -> Result<T, Error>,
     ) -> Result<T, Error> {
         self.unanswered.check_one(&&call)?;
+        if let Some(guard) = &self.guard
+            && self.password.reveal().is_empty()
+        {
+            guard.check(call.path, &call.message.encode_to_vec())?;
+        }
         let mut watch = self.unanswered.watch(&call);
         let result = match &self.device {
             Some(device) => Box::pin(self.write_signed(&call.signed(device), read)).await,

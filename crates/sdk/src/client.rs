@@ -23,7 +23,7 @@ use crate::posted::Posted;
 use crate::request::Request;
 use crate::session::Session;
 use crate::tls::Tls;
-use crate::unanswered::Unanswered;
+use crate::unanswered::{Guard, Unanswered};
 
 /// A connection to a cluster, through one gateway or several. Clones share it; calls may overlap.
 #[derive(Clone, Debug)]
@@ -35,6 +35,7 @@ pub struct Client {
     pub(crate) password: PaymentPassword,
     pub(crate) device: Option<Arc<Device>>,
     pub(crate) unanswered: Arc<Unanswered>,
+    pub(crate) guard: Option<Guard>,
 }
 
 impl Client {
@@ -89,6 +90,7 @@ impl Client {
             password: PaymentPassword::default(),
             device: None,
             unanswered: Arc::default(),
+            guard: None,
         }
     }
 
@@ -155,6 +157,18 @@ impl Client {
         aliases: impl IntoIterator<Item = (&'a str, ledger::AccountId)>,
     ) -> Self {
         self.credentials.set_aliases(aliases);
+        self
+    }
+
+    /// Asks `guard` before a single payment is sent, for a program that remembers its payments across runs. The guard gets a
+    /// fingerprint of the request without its key, and stops the payment by returning the [key](Error::earlier_key) of an earlier
+    /// one. It sees no batch, session or presigned request, and no request with a payment password, which a fingerprint could reveal.
+    #[must_use]
+    pub fn with_payment_guard(
+        mut self,
+        guard: impl Fn(u64) -> Option<String> + Send + Sync + 'static,
+    ) -> Self {
+        self.guard = Some(Guard(Arc::new(guard)));
         self
     }
 

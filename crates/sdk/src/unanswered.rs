@@ -5,6 +5,7 @@
 //! invented key. Fingerprints are taken only when a call ends so, and while one is remembered.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -35,6 +36,10 @@ pub(crate) struct Payment {
 impl Payment {
     /// `None` if the encoded request is no such payment.
     pub(crate) fn read(path: &str, request: &[u8]) -> Option<Self> {
+        Self::under_any_key(path, request).filter(|payment| is_invented(&payment.key))
+    }
+
+    fn under_any_key(path: &str, request: &[u8]) -> Option<Self> {
         let is_paying = match path.rsplit('/').next()? {
             "OpenAccount" => {
                 v1::OpenAccountRequest::decode(request).ok()?.opening_balance.is_some()
@@ -53,12 +58,32 @@ impl Payment {
             let field = before.get(..before.len().checked_sub(rest.len())?)?;
             if number == KEY_FIELD {
                 // An invented key's tag and length take one byte each.
-                key = str::from_utf8(field.get(2..)?).ok()?;
+                key = str::from_utf8(field.get(2..)?).unwrap_or_default();
             } else {
                 fingerprint = fingerprint.wrapping_add(hasher.hash_one(field));
             }
         }
-        is_invented(key).then(|| Self { fingerprint, key: key.to_owned() })
+        is_paying.then(|| Self { fingerprint, key: key.to_owned() })
+    }
+}
+
+/// Finds an earlier key for a fingerprint.
+type Lookup = dyn Fn(u64) -> Option<String> + Send + Sync;
+
+/// See [`crate::Client::with_payment_guard`].
+#[derive(Clone)]
+pub(crate) struct Guard(pub(crate) Arc<Lookup>);
+
+impl Guard {
+    pub(crate) fn check(&self, path: &str, request: &[u8]) -> Result<(), Error> {
+        let earlier = Payment::under_any_key(path, request).and_then(|it| (self.0)(it.fingerprint));
+        earlier.map_or(Ok(()), |key| Err(Error::of_repetition(Some(&key))))
+    }
+}
+
+impl fmt::Debug for Guard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Guard")
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, IsTerminal, Read};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use client::{Account, AccountId, Client, Freshness, Money, Posted, Request, Subject};
@@ -10,11 +11,11 @@ use serde::Serialize;
 
 use super::own_endpoint::check_endpoint;
 use super::resolver::Resolver;
-use app::Invocation;
 use app::context::Aliases;
 use app::exit::Failure;
 use app::options::{Credentials, KeyArg};
 use app::output::{Screen, time};
+use app::{Invocation, Unanswered};
 
 /// The timeout for reading balances to show with a result. It is short, so that it does not hold up
 /// the confirmation.
@@ -85,6 +86,11 @@ impl<'a> CliContext<'a> {
     pub(super) fn alias_of(&self, account: AccountId) -> Option<&str> {
         let mut labels = self.aliases().labels_of(account).into_iter();
         labels.find(|alias| self.find_account(alias) == Ok(Some(account)))
+    }
+
+    /// Whether the command has resolved an alias.
+    pub(super) fn has_used_alias(&self) -> bool {
+        self.resolver.has_found_any()
     }
 
     /// Resolves a payee if it is an account. Charges and codes have no aliases.
@@ -190,24 +196,31 @@ impl<'a> CliContext<'a> {
         send: impl AsyncFnOnce(&Client) -> Result<Posted, client::Error>,
     ) -> Result<Sent, Failure> {
         self.remember(key, &made)?;
+        let (unanswered, own_key) = (Arc::clone(&self.invocation.unanswered), made.clone());
+        let guard = move |fingerprint: u64| unanswered.begin_request(fingerprint, &own_key);
+        let keyed = |failure: Failure| failure.with_key(&made);
         let sending = async {
-            let client = self.resolver.declare(self.connect().await?);
+            let client = self.connect().await.map_err(keyed)?;
+            let client = self.resolver.declare(client).with_payment_guard(guard);
             let client = match &key.proof {
-                Some(proof) => client.with_proof(proof)?,
+                Some(proof) => client.with_proof(proof).map_err(|error| keyed(error.into()))?,
                 None => client,
             };
             let began = Instant::now();
-            let posted = send(&client).await.map_err(|error| told(error, currency))?;
+            let posted = send(&client).await.map_err(|error| {
+                let refusal = error.earlier_key().map(Unanswered::refusal);
+                refusal.unwrap_or_else(|| keyed(told(error, currency)))
+            })?;
             Ok((posted, began.elapsed(), client))
         };
         let sent: Result<_, Failure> = tokio::select! {
             sent = sending => sent,
-            () = interrupted() => Err(Failure::coded(
+            () = interrupted() => Err(keyed(Failure::coded(
                 "OUTCOME_UNKNOWN",
                 "interrupted; the request may still have taken effect",
-            )),
+            ))),
         };
-        let (posted, elapsed, client) = sent.map_err(|failure| failure.with_key(&made))?;
+        let (posted, elapsed, client) = sent?;
         self.invocation.unanswered.posted();
         Ok(Sent { posted, key: made, elapsed, client })
     }
@@ -216,7 +229,7 @@ impl<'a> CliContext<'a> {
     ///
     /// # Errors
     /// If an earlier run of this command ended without an answer.
-    pub(super) fn remember(&self, key: &KeyArg, made: &str) -> Result<(), Failure> {
+    fn remember(&self, key: &KeyArg, made: &str) -> Result<(), Failure> {
         if key.idempotency_key.is_none() {
             self.invocation.unanswered.begin(made)?;
             if !self.screen().progress_is_live() {

@@ -46,6 +46,10 @@ impl Resolver {
         self.answers.borrow_mut().entry(text.to_owned()).or_insert_with(|| self.ask(text)).clone()
     }
 
+    pub(super) fn has_found_any(&self) -> bool {
+        !self.found.borrow().is_empty()
+    }
+
     /// Has a client say which aliases its ids came from.
     pub(super) fn declare(&self, client: Client) -> Client {
         client.with_aliases(self.found.borrow().iter().map(|(name, id)| (name.as_str(), *id)))

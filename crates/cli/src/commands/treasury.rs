@@ -8,7 +8,7 @@ use client::{Client, LendingCap, OverdraftCap, TenantId};
 use serde_json::json;
 
 use super::api_view::View;
-use super::context::{CliContext, read_bound, read_currency, read_money};
+use super::context::{Asked, CliContext, read_bound, read_currency, read_money};
 use super::views::Amount;
 
 /// Grant overdraft and lending caps, set merchants' fee rates, and pay out income
@@ -116,13 +116,14 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Fee(args) => fee(args, &context),
         Command::Payout(Payout { account, amount, currency, key, .. }) => {
             let (payee, money) = (context.account(account)?, read_money(amount, currency)?);
-            let made = key.idempotency_key.clone().unwrap_or_else(client::new_key);
-            context.remember(key, &made)?;
-            let key = KeyArg { idempotency_key: Some(made), proof: None };
-            let paid = context.change(&key, |client: Client, key| async move {
-                client.pay_out_income(payee, money, &key).await
-            });
-            paid.map_err(|failure| failure.in_currency(money.currency))
+            let pay =
+                async |client: &Client, key: &str| client.pay_out_income(payee, money, key).await;
+            let sent = app::block_on(context.send_new(money.currency, key, pay))?;
+            context.screen().show(&Asked {
+                transfer: sent.posted.transfer.to_string(),
+                replayed: sent.posted.replayed,
+                idempotency_key: sent.key,
+            })
         }
     }
 }

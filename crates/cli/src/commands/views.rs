@@ -144,13 +144,18 @@ impl Done {
 }
 
 impl Line {
-    /// The postings of these legs, each with its account's current balance.
+    /// The postings of the request with these legs, each with its account's current balance.
     pub(super) async fn read_back(
         context: &CliContext<'_>,
         sent: &Sent,
         currency: Currency,
         legs: &[Leg],
     ) -> Vec<Self> {
+        let legs = if sent.posted.replayed && context.has_used_alias() {
+            Box::pin(Self::posted_legs(sent)).await
+        } else {
+            legs.to_vec()
+        };
         let accounts = legs.iter().flat_map(|leg| [leg.debit, leg.credit]).collect();
         let after = CliContext::read_back(&sent.client, accounts).await;
         let amount = |minor: i64| Amount::new(minor, currency);
@@ -168,6 +173,14 @@ impl Line {
                 [line(Side::Debit, *debit, *amount), line(Side::Credit, *credit, *amount)]
             })
             .collect()
+    }
+
+    /// An alias may have moved since the transfer, so its legs are read. None are shown if that fails.
+    async fn posted_legs(sent: &Sent) -> Vec<Leg> {
+        let client = sent.client.clone().with_timeout(super::context::READ_BACK_MAX);
+        let legs = client.get_transfer(sent.posted.transfer).await.map(|it| it.legs);
+        let legs = legs.unwrap_or_default().into_iter();
+        legs.map(|it| Leg { debit: it.debit, credit: it.credit, amount: it.amount.amount }).collect()
     }
 
     fn text(&self, width: usize) -> String {

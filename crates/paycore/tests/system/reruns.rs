@@ -35,10 +35,14 @@ fn a_killed_transfer_is_not_paid_again_without_a_key() {
     first.kill().unwrap();
     first.wait().unwrap();
 
-    let (code, _, err) = cluster.run(&transfer);
-    assert!(code == 76 && err.contains(&format!("--idempotency-key {key}")), "{code}: {err}");
-    assert_eq!(cluster.json(&format!("{transfer} --idempotency-key {key}"))["replayed"], true);
+    let respelled = transfer.replace(" 1.00 ", " 1 ");
+    for words in [&transfer, &respelled] {
+        let (code, _, err) = cluster.run(words);
+        assert!(code == 76 && err.contains(&format!("--idempotency-key {key}")), "{code}: {err}");
+    }
+    assert_eq!(cluster.json(&format!("{respelled} --idempotency-key {key}"))["replayed"], true);
     assert_eq!(left(), 800);
     cluster.json(&transfer);
-    assert_eq!(left(), 700);
+    cluster.json(&respelled);
+    assert_eq!(left(), 600);
 }

@@ -76,8 +76,11 @@ fn a_command_pays_once_under_its_key_after_the_payers_alias_has_moved() {
         .map(|words| format!("{words} --idempotency-key invoice"));
     home.json(&transfer);
     home.json(&pay);
+    let payer = home.id("acc_firm");
     home.move_alias("acc_firm", "acc_new");
-    assert_eq!(home.json(&transfer)["replayed"], true);
+    let replay = home.json(&transfer);
+    assert_eq!(replay["replayed"], true);
+    assert_eq!(replay["postings"][0]["account"], payer);
     let (code, _, error) = home.0.run(&pay);
     assert!(code != 0 && error.contains("KEY_REUSED"), "{code}: {error}");
     assert_eq!(["acc_a", "acc_b", "acc_new"].map(|it| home.balance(it)), [100, 200, 10_000]);
