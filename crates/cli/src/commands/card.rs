@@ -17,11 +17,15 @@ use self::show::{BillView, CustomerView};
 use super::balance::freshness;
 use super::bank_result::WaitArg;
 use super::context::{CliContext, read_money};
+use super::omitted;
 use super::password::Password;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
 use app::options::KeyArg;
+
+/// The hour and minute of a repayment without `--at`.
+const AT_DEFAULT: (u32, u32) = (9, 0);
 
 /// Manage bank cards, top-ups, withdrawals and autopay
 #[derive(Debug, clap::Args)]
@@ -170,9 +174,9 @@ struct Autopay {
     /// Day of the month; shorter months use their last day
     #[arg(long, value_name = "DAY", value_parser = clap::value_parser!(u8).range(1..=31))]
     day: u8,
-    /// Time of day, at the cluster's day offset
-    #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
-    at: (u32, u32),
+    /// Time of day, at the cluster's day offset [default: 09:00]
+    #[arg(long, value_name = "HH:MM", value_parser = read_time)]
+    at: Option<(u32, u32)>,
     /// Repay only the minimum due
     #[arg(long, conflicts_with = "amount")]
     minimum: bool,
@@ -185,6 +189,9 @@ struct Autopay {
     /// Fallback card to pay from if the account cannot, at the fee in force that day
     #[arg(long, value_name = "CARD")]
     or_card: Option<String>,
+    /// Reset the settings that you leave out. Without it, that is refused
+    #[arg(long)]
+    replace: bool,
     #[command(flatten)]
     password: Password,
     #[command(flatten)]
@@ -378,7 +385,7 @@ fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
         None if args.remind => Part::Nothing,
         None => Part::Full,
     };
-    let (hour, minute) = args.at;
+    let (hour, minute) = args.at.unwrap_or(AT_DEFAULT);
     let or_card = match &args.or_card {
         Some(other) => {
             let account = context.account(&args.account)?;
@@ -389,6 +396,20 @@ fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
     };
     let schedule = Schedule { day: args.day.into(), hour, minute, part, or_card };
     let card = plan::resolve(&args.account, &args.card, context)?;
+    if !args.replace
+        && !omitted::is_retry(context, card.0, &args.key)?
+        && let Some(old) = plan::details(card, context)?.and_then(|it| it.card.autopay)
+    {
+        let (old, has_no_part) = (old.schedule, matches!(part, Part::Full));
+        let flags = [
+            ("--at", args.at.is_none() && (old.hour, old.minute) != AT_DEFAULT),
+            ("--amount", has_no_part && matches!(old.part, Part::Fixed(_))),
+            ("--minimum", has_no_part && matches!(old.part, Part::Minimum)),
+            ("--remind", has_no_part && matches!(old.part, Part::Nothing)),
+            ("--or-card", or_card.is_none() && !args.remind && old.or_card.is_some()),
+        ];
+        omitted::check("the card's autopay", &flags)?;
+    }
     let (request, password) =
         (CustomerRequest::autopay(card, schedule), args.password.read(context)?);
     finish("scheduled", None, &args.key, context, async |client, key| {

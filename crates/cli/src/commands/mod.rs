@@ -43,6 +43,7 @@ pub mod lookup;
 pub mod multi_transfer;
 pub mod named_context;
 pub mod offer;
+mod omitted;
 mod own_endpoint;
 pub mod password;
 pub mod pay;

@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 pub use self::args::Args;
 use self::args::{Apply, Command, Configure, Target};
 use super::context::{CliContext, read_money, told};
+use super::omitted;
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(invocation)?;
@@ -121,6 +122,10 @@ fn settings(args: &Configure, context: &CliContext<'_>) -> Result<ServiceChange,
     let Configure { min_calls, failure_percent, window_seconds, open_seconds, probes, .. } = *args;
     let breaker =
         BreakerSettings { min_calls, failure_percent, window_seconds, open_seconds, probes };
+    if args.breaker && !args.replace {
+        let old = read(context, &args.target.service)?.breaker.and_then(|it| it.settings);
+        check_omitted(&breaker, &old.unwrap_or_default())?;
+    }
     Ok(ServiceChange::Configure(ServiceSettings {
         threshold: args.threshold,
         risk_cap: args.risk_cap.as_ref().map(amount).transpose()?,
@@ -128,6 +133,20 @@ fn settings(args: &Configure, context: &CliContext<'_>) -> Result<ServiceChange,
         gray_users: args.gray_users,
         breaker: args.breaker.then_some(breaker),
     }))
+}
+
+fn check_omitted(new: &BreakerSettings, old: &BreakerSettings) -> Result<(), Failure> {
+    let is_reset = |new: Option<u32>, old: Option<u32>, default: u32| {
+        new.is_none() && old.is_some_and(|old| old != default)
+    };
+    let flags = [
+        ("--min-calls", is_reset(new.min_calls, old.min_calls, 50)),
+        ("--failure-percent", is_reset(new.failure_percent, old.failure_percent, 50)),
+        ("--window-seconds", is_reset(new.window_seconds, old.window_seconds, 10)),
+        ("--open-seconds", is_reset(new.open_seconds, old.open_seconds, 30)),
+        ("--probes", is_reset(new.probes, old.probes, 5)),
+    ];
+    omitted::check("the breaker", &flags)
 }
 
 /// The gate has one set of counts, so each scenario of the exam that has not passed is taken from the receiver's.

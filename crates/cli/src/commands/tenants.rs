@@ -6,6 +6,7 @@ use serde::Serialize;
 use wire::proto::v1;
 
 use super::context::CliContext;
+use super::omitted;
 use app::Invocation;
 use app::exit::Failure;
 use app::options::KeyArg;
@@ -87,10 +88,24 @@ struct Change {
     key: KeyArg,
 }
 
+fn check_no_own_burst(number: u32, context: &CliContext<'_>) -> Result<(), Failure> {
+    let directory = omitted::current(context, async |client: &Client| client.directory().await)?;
+    let tenant = directory.and_then(|it| it.tenants.into_iter().find(|it| it.tenant == number));
+    let rate = tenant.and_then(|it| it.rate).filter(|it| it.burst != it.requests_per_second);
+    let Some(rate) = rate else { return Ok(()) };
+    Err(Failure::usage(format!(
+        "this would reset the tenant's burst of {}; give --burst too",
+        rate.burst
+    )))
+}
+
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Put(Put { number, label, requests_per_second, burst, clear_rate, change }) => {
+            if requests_per_second.is_some() && burst.is_none() {
+                check_no_own_burst(*number, &context)?;
+            }
             let rate = requests_per_second.map(|requests_per_second| v1::RequestRate {
                 requests_per_second,
                 burst: burst.unwrap_or(requests_per_second),

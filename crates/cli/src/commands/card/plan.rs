@@ -1,11 +1,12 @@
 //! `paycore card plan`, `cancel-plan` and `share-reminder`.
 
 use app::exit::Failure;
-use client::{AccountId, CardDetails, CardId, CardRequest, Freshness, PlanEntryState};
+use client::{AccountId, CardDetails, CardId, CardRequest, Client, Freshness, PlanEntryState};
 use products::BusinessDate;
 
-use super::{One, change_card, currency_of, find, read_time};
+use super::{AT_DEFAULT, One, change_card, currency_of, find, read_time};
 use crate::commands::context::{CliContext, read_money};
+use crate::commands::omitted;
 use crate::commands::password::Password;
 
 /// Plan several dated repayments of a card
@@ -21,13 +22,13 @@ pub(super) struct Plan {
     /// Up to 12 repayments within the next 400 days, such as 2027-01-08=600.00
     #[arg(value_name = "DATE=AMOUNT", required = true, value_parser = read_entry)]
     entries: Vec<(BusinessDate, String)>,
-    /// Time of day, at the cluster's day offset
-    #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
-    at: (u32, u32),
+    /// Time of day, at the cluster's day offset [default: 09:00]
+    #[arg(long, value_name = "HH:MM", value_parser = read_time)]
+    at: Option<(u32, u32)>,
     /// Pay from this card instead of the balance, at the fee in force on each day
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
-    /// Cancel the scheduled repayments whose dates are not listed. Without it, leaving one out is refused
+    /// Cancel the scheduled repayments whose dates are not listed, and reset --at and --from. Without it, leaving one out is refused
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
@@ -57,15 +58,24 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     let (account, card) = resolve(&args.one.account, &args.one.card, context)?;
     let from = args.from.as_ref().map(|from| resolve(&args.one.account, from, context));
     let from = from.transpose()?.map(|(_, from)| from);
-    let (currency, (hour, minute)) = (currency_of(context, account)?, args.at);
+    let (currency, (hour, minute)) = (currency_of(context, account)?, args.at.unwrap_or(AT_DEFAULT));
     let ms = u64::from(hour.saturating_mul(60).saturating_add(minute)).saturating_mul(60_000);
     app::block_on(async { Ok(context.connect().await?.day_offset().await?) })?.adopt();
-    if !args.replace {
-        let plan = details((account, card), context)?.into_iter().flat_map(|card| card.plan);
-        let scheduled = plan.filter(|entry| matches!(entry.state, PlanEntryState::Scheduled(_)));
-        let dates = scheduled.map(|entry| BusinessDate::at(entry.at));
-        let omitted = dates.filter(|date| args.entries.iter().all(|(listed, _)| listed != date));
-        check_none_omitted("the card's plan also has repayments on", omitted)?;
+    if !args.replace
+        && !omitted::is_retry(context, account, &args.one.key)?
+        && let Some(old) = details((account, card), context)?
+    {
+        let scheduled = old.plan.iter().filter(|it| matches!(it.state, PlanEntryState::Scheduled(_)));
+        let times: Vec<_> = scheduled.map(|entry| entry.at).collect();
+        let dates = times.iter().map(|at| BusinessDate::at(*at));
+        let unlisted = dates.filter(|date| args.entries.iter().all(|(listed, _)| listed != date));
+        check_none_omitted("the card's plan also has repayments on", unlisted)?;
+        let is_moved = times.iter().any(|at| *at != BusinessDate::at(*at).start().plus_ms(ms));
+        let flags = [
+            ("--at", args.at.is_none() && is_moved),
+            ("--from", from.is_none() && old.plan_from.is_some() && !times.is_empty()),
+        ];
+        omitted::check("the card's plan", &flags)?;
     }
     let entries = args.entries.iter().map(|(date, amount)| {
         read_money(amount, currency.code()).map(|amount| (date.start().plus_ms(ms), amount))
@@ -97,15 +107,14 @@ pub(super) fn share(
     change_card(what, CardRequest::share_reminder(card, accounts), &one.key, context)
 }
 
-fn details(
+pub(super) fn details(
     (account, card): (AccountId, CardId),
     context: &CliContext<'_>,
 ) -> Result<Option<CardDetails>, Failure> {
-    app::block_on(async {
-        let client = context.connect().await?;
-        let (_, cards) = client.customer_cards(account, Freshness::Linearizable).await?;
-        Ok(cards.bound.into_iter().find(|bound| bound.card.id == card))
-    })
+    let found = omitted::current(context, async |client: &Client| {
+        client.customer_cards(account, Freshness::Linearizable).await
+    })?;
+    Ok(found.and_then(|(_, cards)| cards.bound.into_iter().find(|bound| bound.card.id == card)))
 }
 
 fn check_none_omitted(

@@ -91,6 +91,9 @@ pub(super) enum Command {
         /// What to collect, together with anything past due
         #[arg(index = 2, value_enum)]
         part: Part,
+        /// Collect from the wallet instead of the earlier --card. Without it, leaving the card out is refused
+        #[arg(long)]
+        replace: bool,
         #[command(flatten)]
         password: Password,
         #[command(flatten)]

@@ -11,6 +11,7 @@ use super::{servicing, view};
 use crate::commands::bank_result::Progress;
 use crate::commands::card;
 use crate::commands::context::{CliContext, READ_BACK_MAX, Sent, read_money, told};
+use crate::commands::omitted;
 use crate::commands::views::Done;
 
 pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Failure> {
@@ -119,7 +120,10 @@ fn request(
             let repay = CreditRequest::repay(line, money(amount)?, bound(card)?);
             if *dearest_first { repay.dearest_first() } else { repay }
         }
-        Command::Autopay { part, card, .. } => {
+        Command::Autopay { part, card, replace, .. } => {
+            if !replace && card.name.is_none() && !matches!(part, Part::Off) {
+                check_no_autopay_card(line, context)?;
+            }
             let autopay = match part {
                 Part::Full => CreditAutopay::Full,
                 Part::Minimum => CreditAutopay::Minimum,
@@ -152,6 +156,13 @@ fn request(
         Command::WriteOff { .. } => CreditRequest::write_off(line),
         Command::Service(command) => command.request(line, currency, context)?,
     })
+}
+
+fn check_no_autopay_card(line: &LineId, context: &CliContext<'_>) -> Result<(), Failure> {
+    let old = omitted::current(context, async |client: &Client| client.credit_line(line).await)?;
+    let has_card =
+        old.is_some_and(|it| it.autopay() != CreditAutopay::Off && !it.autopay_card.is_empty());
+    omitted::check("the line's autopay", &[("--card", has_card)])
 }
 
 pub(super) fn bound_card(

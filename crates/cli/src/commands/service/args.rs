@@ -222,6 +222,9 @@ pub(super) struct Configure {
     /// Orders admitted while it is half open, and successes that close it [default: 5]
     #[arg(long, value_name = "N", requires = "breaker")]
     pub(super) probes: Option<u32>,
+    /// Reset the breaker's settings that you leave out. Without it, that is refused
+    #[arg(long, requires = "breaker")]
+    pub(super) replace: bool,
     #[command(flatten)]
     pub(super) target: Target,
 }

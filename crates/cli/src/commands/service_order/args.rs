@@ -211,6 +211,9 @@ pub(super) struct Authorize {
     /// Time until it expires, such as 90d [default: 365d]
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub(super) lasts: Option<Duration>,
+    /// Reset the settings that you leave out. Without it, that is refused
+    #[arg(long)]
+    pub(super) replace: bool,
     #[command(flatten)]
     pub(super) password: Password,
     #[command(flatten)]

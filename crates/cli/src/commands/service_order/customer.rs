@@ -10,7 +10,11 @@ use super::args::{Authorize, Funding, List, Parties};
 use super::view;
 use crate::commands::context::{CliContext, read_money};
 use crate::commands::list::flags::ListFlags;
-use crate::commands::{card, service};
+use crate::commands::{card, omitted, service};
+
+/// The defaults of `--daily` and `--for`. An authorization that has them loses nothing if they are left out.
+const DAILY_MINOR: i64 = 100_000;
+const LIFE_SECONDS: i64 = 365 * 24 * 60 * 60;
 
 /// A source as the API names it.
 pub(super) fn source(
@@ -25,7 +29,10 @@ pub(super) fn source(
 }
 
 pub(super) fn authorize(args: &Authorize, context: &CliContext<'_>) -> Result<(), Failure> {
-    let Authorize { code, daily, lasts, password, parties } = args;
+    let Authorize { code, daily, lasts, replace, password, parties } = args;
+    if !replace {
+        check_omitted(args, context)?;
+    }
     let day_max = match daily {
         Some(amount) => {
             let currency = card::currency_of(context, context.account(&parties.customer)?)?;
@@ -45,6 +52,27 @@ pub(super) fn authorize(args: &Authorize, context: &CliContext<'_>) -> Result<()
         day_max,
         ttl,
     })
+}
+
+fn check_omitted(args: &Authorize, context: &CliContext<'_>) -> Result<(), Failure> {
+    let customer = context.account(&args.parties.customer)?;
+    if omitted::is_retry(context, customer, &args.parties.key)? {
+        return Ok(());
+    }
+    let service = service::resolve(context, &args.parties.service)?.to_string();
+    let old = omitted::current(context, async |client: &Client| {
+        client.service_authorization(customer, &service).await
+    })?;
+    let Some(old) = old.filter(|it| it.authorized) else { return Ok(()) };
+    let life = old.expire_time.zip(old.authorize_time);
+    let life = life.map(|(end, start)| end.seconds.saturating_sub(start.seconds));
+    let day_max = old.day_max.as_ref().map(|money| money.units_minor);
+    let flags = [
+        ("--code", args.code.is_none() && !old.authorization_code.is_empty()),
+        ("--daily", args.daily.is_none() && day_max.is_some_and(|it| it != DAILY_MINOR)),
+        ("--for", args.lasts.is_none() && life.is_some_and(|it| it != LIFE_SECONDS)),
+    ];
+    omitted::check("the authorization", &flags)
 }
 
 pub(super) fn withdraw(parties: &Parties, context: &CliContext<'_>) -> Result<(), Failure> {

@@ -49,6 +49,7 @@ fn card_money_changes_the_debt_only_once_the_bank_confirms_it() {
     assert_eq!(scene.line("owed"), 301_500, "ten days of interest on all of it");
 
     scene.json("credit autopay me full --card salary");
+    scene.fails("credit autopay me minimum", "--replace");
     scene.json("clock advance --to 2027-02-09");
     assert_eq!(decided(&scene), "done");
     let bill = || scene.json("credit bills me")["data"][0].clone();
