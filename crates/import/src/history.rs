@@ -25,6 +25,12 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The largest page of a statement.
 pub(crate) const PAGE_POSTINGS: usize = 1_000;
 
+/// Wages repeat, so only a recent payment is in doubt. A weekly payroll passes even if a holiday moves it.
+pub const RECENT_MS: u64 = 5 * 24 * 60 * 60 * 1_000;
+
+/// A payer's newest postings among which a recent payment is looked for: twelve full payrolls.
+pub const RECENT_POSTINGS_MAX: usize = 100_000;
+
 /// The outcome of a transfer's idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
@@ -118,6 +124,9 @@ pub trait History {
 
     /// The tenant's number.
     async fn tenant(&self) -> Result<u32, Failure>;
+
+    /// The cluster's time.
+    async fn now(&self) -> Result<Time, Failure>;
 }
 
 pub struct ClusterHistory<'a>(pub &'a Client);
@@ -221,6 +230,10 @@ impl History for ClusterHistory<'_> {
 
     async fn tenant(&self) -> Result<u32, Failure> {
         Ok(retry(|| self.0.bookmark("import/")).await?.tenant)
+    }
+
+    async fn now(&self) -> Result<Time, Failure> {
+        Ok(retry(|| self.0.clock()).await?.time)
     }
 }
 

@@ -77,6 +77,8 @@ pub struct Import {
     pub(super) earlier_encodings: Vec<&'static Encoding>,
     /// The cluster's, once it has been asked.
     pub(super) day_offset: Option<DayOffset>,
+    /// The name that its payments get. Empty until it is paid.
+    pub(super) batch: String,
     began: Instant,
 }
 
@@ -113,6 +115,7 @@ impl Job {
             report,
             earlier_encodings: Vec::new(),
             day_offset: None,
+            batch: String::new(),
             began,
         })
     }

@@ -94,7 +94,17 @@ impl Keys {
 
     /// The bookmark that holds the file name of one run.
     pub(super) fn run_bookmark(&self, number: u64) -> String {
-        format!("import/run/{}/{number}", self.namespace)
+        format!("{}/{number}", self.run_log())
+    }
+
+    /// The log of the namespace's runs.
+    pub(super) fn run_log(&self) -> String {
+        format!("import/run/{}", self.namespace)
+    }
+
+    /// The log of the namespaces that have used a batch name.
+    pub(super) fn batch_log(batch: &str) -> String {
+        format!("import/batch/{}", hex(begin(b"paycore/import/batch").chain_update(batch)))
     }
 
     /// The name of a bookmark of some kind about a subject in this namespace.

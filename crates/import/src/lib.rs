@@ -6,8 +6,8 @@
 //! 1. `job` reads the `map` and the file into a `plan`, whose rows wait in a `spool` on disk.
 //! 2. `resume` recognises a run that began under the `released` rules, and keeps them for it.
 //! 3. `accounts` finds the accounts that the rows mean, and `overlap` stops if an earlier import (`run_log`) paid some rows.
-//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `moved`, `repeats`, `unrecorded` and `copies` stop if a paid row may
-//!    have a new key.
+//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `moved`, `label`, `repeats`, `unrecorded`, `recent` and `copies`
+//!    stop if a paid row may have a new key.
 //! 4. `run` opens the accounts and makes the `payments`, in batches that `settle` repeats until every outcome is known.
 //!    Rows with `dates` are first put into `replay_order`. Rejected rows get new keys for their `retries`.
 //! 5. `tally`, `report` and `progress` say what happened.
@@ -29,12 +29,14 @@ mod identities;
 mod job;
 mod keying;
 mod keys;
+mod label;
 mod map;
 mod moved;
 mod overlap;
 mod payments;
 mod plan;
 mod progress;
+mod recent;
 mod released;
 mod repeats;
 mod replay_order;
@@ -44,7 +46,7 @@ mod retries;
 mod rounding;
 mod row;
 mod run;
-mod run_log;
+pub mod run_log;
 mod session;
 mod settle;
 mod sink;

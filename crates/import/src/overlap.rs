@@ -73,7 +73,7 @@ impl Import {
         }
         progress.end();
         let cause = if let Some(at) = first {
-            let earlier = RunLog { history, keys }.describe(at).await?;
+            let earlier = RunLog::new(history, keys.run_log()).describe(at).await?;
             let (namespace, rest) = (&keys.namespace, money(unpaid_sum, currency));
             format!(
                 "{paid} of {count} rows were paid by an earlier import of `{namespace}` ({earlier}); the others add up to {rest}"

@@ -27,15 +27,15 @@ use super::spool::Spool;
 use crate::history::{Debit, History, Outcome, PAGE_POSTINGS, Period, all};
 
 /// Debits, or rejected rows, that are compared in memory.
-const COMPARED_MAX: usize = 800_000;
+pub(super) const COMPARED_MAX: usize = 800_000;
 
 /// Payers whose statements are read at once.
-const PAYERS_AT_ONCE: usize = 64;
+pub(super) const PAYERS_AT_ONCE: usize = 64;
 
 pub(super) const WAY_ON: &str = "compare the file with `paycore statement`, and remove the paid rows; if they are new payments, use --allow-repeats";
 
 /// A payer, a payee and an amount in minor units.
-type Content = (AccountId, AccountId, u64);
+pub(super) type Content = (AccountId, AccountId, u64);
 
 /// A row, and what has become of its key.
 #[derive(Debug, Encode, Decode)]
@@ -188,7 +188,7 @@ impl<H: History> Comparison<'_, H> {
         if first_ms == u64::MAX || !has_unsent {
             return Ok(Vec::new());
         }
-        let log = RunLog { history: self.history, keys: self.keys };
+        let log = RunLog::new(self.history, self.keys.run_log());
         let since = log.last_before(Time(first_ms)).await?.map(|run| run.at);
         let debits = self.debits(|_| true, Period { since, until: None }).await?;
         let mut paid: HashMap<Content, u64> = HashMap::new();

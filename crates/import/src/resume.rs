@@ -202,6 +202,7 @@ impl Import {
         if is_unchanged && stops_at_paid {
             return Ok(());
         }
+        self.claim_label(history, &run.keys).await?;
         if !self.map.has_identity() {
             self.check_overlap(history, run, is_recorded).await?;
         } else if self.check_identities(cluster, run, patience).await?
@@ -233,8 +234,9 @@ impl Import {
         fingerprint: &str,
         is_unchanged: bool,
     ) -> Result<(), Failure> {
-        let log = RunLog { history, keys: &run.keys };
-        log.append(&self.job.file).await?;
+        let file = self.job.file.file_name().unwrap_or_default().to_string_lossy();
+        RunLog::new(history, run.keys.run_log()).append(&file).await?;
+        self.record_batch(history, &run.keys).await?;
         if !is_unchanged {
             spelling::record(history, run).await?;
             rounding::record(history, run).await?;

@@ -48,6 +48,7 @@ impl Import {
             if self.map.has_dates() {
                 self.day_offset = Some(client.day_offset().await?);
             }
+            self.batch.clone_from(&batch);
             let cluster = (&SessionSink::new(client, batch), &ClusterHistory(client));
             self.carry_out(cluster, timeout, interrupted).await
         })

@@ -1,28 +1,52 @@
-//! The runs of a namespace, as bookmarks numbered from 1. They tell which import made a payment.
-
-use std::path::Path;
+//! A series of runs, as bookmarks numbered from 1. They tell which import or payroll made a payment.
 
 use app::exit::Failure;
 use app::output::{one_line, time};
 use ledger::Time;
 
-use super::keys::Keys;
 use crate::history::{Bookmark, History, Written};
 
 /// Attempts to take the next number while other importers do the same.
 const ATTEMPTS_MAX: usize = 16;
 
-pub(super) struct RunLog<'a, H> {
-    pub(super) history: &'a H,
-    pub(super) keys: &'a Keys,
+/// The most runs that are read one by one.
+const READ_MAX: usize = 1_000;
+
+pub struct RunLog<'a, H> {
+    history: &'a H,
+    prefix: String,
 }
 
-impl<H: History> RunLog<'_, H> {
-    pub(super) async fn append(&self, file: &Path) -> Result<Written, Failure> {
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
+impl<'a, H: History> RunLog<'a, H> {
+    pub const fn new(history: &'a H, prefix: String) -> Self {
+        Self { history, prefix }
+    }
+
+    /// The bookmark of one run.
+    pub fn name(&self, number: u64) -> String {
+        format!("{}/{number}", self.prefix)
+    }
+
+    /// The number of runs, and the last one.
+    pub async fn last(&self) -> Result<(u64, Option<Bookmark>), Failure> {
+        let count = self.count(Time(u64::MAX)).await?;
+        Ok((count, self.history.bookmark(&self.name(count)).await?))
+    }
+
+    /// The last run before a time, and the later ones.
+    pub(super) async fn since(&self, at: Time) -> Result<Vec<Bookmark>, Failure> {
+        let mut runs = Vec::new();
+        for number in (self.count(at).await?.max(1)..).take(READ_MAX) {
+            let Some(run) = self.history.bookmark(&self.name(number)).await? else { break };
+            runs.push(run);
+        }
+        Ok(runs)
+    }
+
+    pub(super) async fn append(&self, content: &str) -> Result<Written, Failure> {
         let next = self.count(Time(u64::MAX)).await?.saturating_add(1);
         for number in (next..).take(ATTEMPTS_MAX) {
-            let written = self.history.write(&self.keys.run_bookmark(number), &name).await?;
+            let written = self.history.write(&self.name(number), content).await?;
             if written != Written::Conflict {
                 return Ok(written);
             }
@@ -41,7 +65,7 @@ impl<H: History> RunLog<'_, H> {
     /// The last run that began before a payment, or else the first.
     pub(super) async fn last_before(&self, paid_at: Time) -> Result<Option<Bookmark>, Failure> {
         let number = self.count(paid_at).await?.max(1);
-        self.history.bookmark(&self.keys.run_bookmark(number)).await
+        self.history.bookmark(&self.name(number)).await
     }
 
     /// How many runs had begun by a time. The step doubles while runs are found, and halves when none is.
@@ -51,7 +75,7 @@ impl<H: History> RunLog<'_, H> {
             let next = count.saturating_add(step);
             if self
                 .history
-                .bookmark(&self.keys.run_bookmark(next))
+                .bookmark(&self.name(next))
                 .await?
                 .is_some_and(|run| run.at <= until)
             {

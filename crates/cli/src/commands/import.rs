@@ -47,7 +47,7 @@ pub struct Args {
     /// Accept a map whose `identity` differs from that of earlier imports
     #[arg(long)]
     new_identity: bool,
-    /// Pay new rows although they repeat another row, or look like payments that were made under another namespace, identity or amount
+    /// Pay new rows although they repeat another row, or look like payments that were made outside this namespace, or under another identity or amount
     #[arg(long)]
     allow_repeats: bool,
     /// Name to store with each payment as the metadata pair `batch`. It does not affect which rows are paid [default: the

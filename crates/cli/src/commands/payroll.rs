@@ -181,6 +181,7 @@ impl Batch<'_> {
         }
         self.claim_name(&history, is_begun).await?;
         self.check_recent_payments(&history, &plan).await?;
+        Box::pin(self.claim_rows(&history, &plan)).await?;
 
         let mut results = Vec::new();
         if !self.args.dry_run {

@@ -207,6 +207,10 @@ impl History for Bank {
     async fn tenant(&self) -> Result<u32, Failure> {
         Ok(0)
     }
+
+    async fn now(&self) -> Result<Time, Failure> {
+        Ok(self.ledger.borrow().now())
+    }
 }
 
 fn request(order: &Task) -> Request {

@@ -166,7 +166,8 @@ fn a_paid_file_is_not_paid_again_after_the_payers_alias_has_moved() {
 
     home.write("in.csv", "id,account,amount\n3,acc_a,5\n4,acc_b,7\n");
     home.json(&format!("{PAYROLL} june"));
-    home.import("");
+    home.fails(IMPORT, 2, &["outside this namespace", "--allow-repeats"]);
+    home.import("--allow-repeats");
     assert_eq!(home.balance("acc_new"), 7_600);
 }
 

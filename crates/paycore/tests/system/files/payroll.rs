@@ -74,6 +74,20 @@ fn runs_at_the_same_time_pay_a_batch_once() {
 }
 
 #[test]
+fn two_batches_at_the_same_time_pay_a_file_once() {
+    let home = Workspace::start();
+    home.open_accounts();
+    let words = payroll(&home, "1,acc_a,30\n2,acc_b,20", 50);
+    let start = |batch: &str| {
+        let words = words.replace("march", batch);
+        home.0.command(&words).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
+    };
+    let paid = ["bonus", "bonus-jan"].map(start).map(|mut run| run.wait().unwrap().success());
+    assert_ne!(paid[0], paid[1]);
+    assert_eq!(home.balances(), [3_000, 2_000, 0]);
+}
+
+#[test]
 fn payroll_and_multi_transfer_read_what_spreadsheets_save() {
     let home = Workspace::start();
     home.open_accounts();

@@ -60,6 +60,28 @@ fn another_namespace_does_not_pay_the_rows_of_a_longer_file_again() {
 }
 
 #[test]
+fn a_used_namespace_does_not_repeat_the_recent_payment_of_another() {
+    let home = Workspace::start();
+    home.identity("{no}");
+    home.use_existing_accounts();
+    home.rows("1,acc_firm,acc_c,1").import("");
+    home.edit_map("refunds", "wages");
+    home.rows("2,acc_firm,acc_a,5").import("");
+    home.edit_map("wages", "refunds");
+    home.rows("2,acc_firm,acc_a,5 3,acc_firm,acc_b,7").doubts("", 2);
+    assert_eq!(home.rows("4,acc_firm,acc_c,1").import(""), [100, 0], "its own payment may recur");
+}
+
+#[test]
+fn a_respelled_label_does_not_pay_again() {
+    let home = Workspace::start();
+    home.rows("1,t,a,5").import("");
+    assert_eq!(home.import("--pay-again 2027-02"), [500, 0]);
+    home.fails(&format!("{IMPORT} --pay-again 2027-2"), 2, &["label `2027-02`"]);
+    assert_eq!(home.import("--pay-again 2027-3"), [500, 0]);
+}
+
+#[test]
 fn a_row_that_was_paid_under_one_identity_is_recognised_under_the_other() {
     let home = Workspace::start();
     home.rows("1,t,a,5").import("");
