@@ -73,12 +73,7 @@ impl<'a, H: History> RunLog<'a, H> {
         let (mut count, mut step) = (0_u64, 1_u64);
         while step > 0 {
             let next = count.saturating_add(step);
-            if self
-                .history
-                .bookmark(&self.name(next))
-                .await?
-                .is_some_and(|run| run.at <= until)
-            {
+            if self.history.bookmark(&self.name(next)).await?.is_some_and(|run| run.at <= until) {
                 (count, step) = (next, step.saturating_mul(2));
             } else {
                 step /= 2;

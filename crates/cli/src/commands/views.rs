@@ -180,7 +180,8 @@ impl Line {
         let client = sent.client.clone().with_timeout(super::context::READ_BACK_MAX);
         let legs = client.get_transfer(sent.posted.transfer).await.map(|it| it.legs);
         let legs = legs.unwrap_or_default().into_iter();
-        legs.map(|it| Leg { debit: it.debit, credit: it.credit, amount: it.amount.amount }).collect()
+        legs.map(|it| Leg { debit: it.debit, credit: it.credit, amount: it.amount.amount })
+            .collect()
     }
 
     fn text(&self, width: usize) -> String {

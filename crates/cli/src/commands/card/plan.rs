@@ -58,14 +58,16 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     let (account, card) = resolve(&args.one.account, &args.one.card, context)?;
     let from = args.from.as_ref().map(|from| resolve(&args.one.account, from, context));
     let from = from.transpose()?.map(|(_, from)| from);
-    let (currency, (hour, minute)) = (currency_of(context, account)?, args.at.unwrap_or(AT_DEFAULT));
+    let (currency, (hour, minute)) =
+        (currency_of(context, account)?, args.at.unwrap_or(AT_DEFAULT));
     let ms = u64::from(hour.saturating_mul(60).saturating_add(minute)).saturating_mul(60_000);
     app::block_on(async { Ok(context.connect().await?.day_offset().await?) })?.adopt();
     if !args.replace
         && !omitted::is_retry(context, account, &args.one.key)?
         && let Some(old) = details((account, card), context)?
     {
-        let scheduled = old.plan.iter().filter(|it| matches!(it.state, PlanEntryState::Scheduled(_)));
+        let scheduled =
+            old.plan.iter().filter(|it| matches!(it.state, PlanEntryState::Scheduled(_)));
         let times: Vec<_> = scheduled.map(|entry| entry.at).collect();
         let dates = times.iter().map(|at| BusinessDate::at(*at));
         let unlisted = dates.filter(|date| args.entries.iter().all(|(listed, _)| listed != date));
