@@ -5,11 +5,11 @@ use super::{IMPORT, MAP, Workspace};
 #[test]
 fn a_row_in_another_currency_is_not_paid() {
     let home = Workspace::start();
-    home.write("in.csv", "from,to,amount,Currency\nfirm,a,10,cny\nfirm,b,20,USD\nfirm,c,40,\n");
+    home.write("in.csv", "from,to,amount,Currency\nfirm,a,10,cny\nfirm,b,11,USD\nfirm,c,5,\n");
     let (code, out, err) = home.0.run(IMPORT);
     assert!(code != 0 && format!("{out}{err}").contains("`USD`, not CNY"), "{code}: {out}{err}");
-    home.write("in.csv", "from,to,amount,币种\nfirm,a,10,人民币\nfirm,c,40,\n");
-    assert_eq!(home.import(""), [5_000, 0]);
+    home.write("in.csv", "from,to,amount,币种\nfirm,a,10,人民币\nfirm,c,5,\n");
+    assert_eq!(home.import(""), [1_500, 0]);
 }
 
 #[test]
