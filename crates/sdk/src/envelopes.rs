@@ -26,7 +26,7 @@ pub enum Split {
     Directed(Vec<(AccountId, Amount)>),
 }
 
-pub(crate) fn directed_shares(shares: &[(AccountId, Amount)]) -> Vec<v1::DirectedShare> {
+fn directed_shares(shares: &[(AccountId, Amount)]) -> Vec<v1::DirectedShare> {
     let share = |&(receiver, amount): &(AccountId, Amount)| v1::DirectedShare {
         account: account_name(receiver),
         units_minor: i64::try_from(amount.minor()).unwrap_or(i64::MAX),

@@ -1077,7 +1077,7 @@ generate::rejections! {
         #[action("Wait until that repayment has ended, read the bill again, and use a new idempotency key.")]
         RepaymentInProgress,
         #[code("CURRENCY_WITHOUT_LIMITS", 751, PRECONDITION)]
-        #[error("customers' limits are in CNY, and no table converts them to the account's currency")]
+        #[error("no table converts customers' limits to the account's currency")]
         #[action("Have the operator name the currency in the table `limit_currencies`. Then use a new idempotency key.")]
         CurrencyWithoutLimits,
         #[code("UNVERIFIED_CARDS", 752, PRECONDITION)]

@@ -8,7 +8,6 @@ use wire::convert::{CardId, account_name};
 use wire::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
 
 use crate::credit::{Instalments, LineId};
-use crate::envelopes::directed_shares;
 use crate::money::Money;
 
 /// How the payer was verified. The caller attests all but the password, which needs [`crate::Client::enable_method`].
@@ -84,8 +83,12 @@ impl AuthorizedPayment {
     }
 
     /// Names the exact shares of a directed envelope.
-    pub fn with_receivers(mut self, shares: &[(AccountId, Amount)]) -> Self {
-        self.0.receivers = directed_shares(shares);
+    pub fn with_receivers(mut self, shares: &[(AccountId, Money)]) -> Self {
+        let share = |&(receiver, amount): &(AccountId, Money)| v1::AuthorizedShare {
+            account: account_name(receiver),
+            amount: Some(amount.into()),
+        };
+        self.0.receivers = shares.iter().map(share).collect();
         self
     }
 

@@ -68,7 +68,7 @@ pub fn new_envelope<'a>(
     Ok(NewOrder { make, pay: Intent { made: Some(Made::Envelope(order.into())), ..pay } })
 }
 
-pub(super) fn read_receivers(fields: &mut Fields<'_>, named: &[v1::DirectedShare]) -> Vec<Share> {
+fn read_receivers(fields: &mut Fields<'_>, named: &[v1::DirectedShare]) -> Vec<Share> {
     if named.len() > SHARES_MAX {
         fields.wrong("receivers", invalid::list(named.len(), SHARES_MAX));
     }

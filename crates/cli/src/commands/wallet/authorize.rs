@@ -79,7 +79,7 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
     let mut shares = Vec::with_capacity(args.receivers.len());
     for named in &args.receivers {
         let (receiver, amount) = named_share(named, context)?;
-        shares.push((receiver, read_money(&amount, &args.currency)?.amount));
+        shares.push((receiver, read_money(&amount, &args.currency)?));
     }
     let mut payments = Vec::with_capacity(pairs.len());
     for [payee, amount] in pairs {

@@ -5,10 +5,9 @@
 
 use ledger::{AccountId, Amount, Currency, OrderId};
 use products::customer::wallet::{CreditTerms, Payee};
-use products::envelope::digest_of;
+use products::envelope::{SHARES_MAX, Share, digest_of};
 
 use crate::convert::credit::{LineId, optional_instalments};
-use crate::convert::envelopes::read_receivers;
 use crate::convert::fields::Fields;
 use crate::convert::{
     Banks, CODE, ChargeTariff, Intent, NewOrder, Refusal, TenantContext, account_name, clearing_id,
@@ -33,7 +32,7 @@ pub(super) fn read(
     let mut payment = without_credit(asked, context, payer, banks)?;
     if !asked.receivers.is_empty() {
         let mut fields = Fields::of(context);
-        let shares = read_receivers(&mut fields, &asked.receivers);
+        let shares = read_shares(&mut fields, &asked.receivers, payment.money.1);
         let envelope = payment.payee.envelope();
         if envelope.is_none() {
             fields.wrong("receivers", "is only for an envelope; omit it");
@@ -52,6 +51,29 @@ pub(super) fn read(
         fields.wrong("credit_line", "credit cannot pay a top-up, an offer or an envelope; omit it");
     }
     Ok(Payment { payee: fields.done(payee)?, ..payment })
+}
+
+fn read_shares(
+    fields: &mut Fields<'_>,
+    named: &[v1::AuthorizedShare],
+    currency: Currency,
+) -> Vec<Share> {
+    if named.len() > SHARES_MAX {
+        fields.wrong("receivers", invalid::list(named.len(), SHARES_MAX));
+    }
+    let mut shares = Vec::new();
+    for (place, share) in named.iter().take(SHARES_MAX).enumerate() {
+        let path = |field| format!("receivers[{place}].{field}");
+        let v1::Money { units_minor, currency_code } = share.amount.clone().unwrap_or_default();
+        let receiver = fields.account(path("account"), &share.account);
+        let amount = fields.amount(path("amount.units_minor"), units_minor);
+        if currency_code != currency.code() {
+            let why = invalid::text(&currency_code, "differs from the payment's", currency.code());
+            fields.wrong(path("amount.currency_code"), why);
+        }
+        shares.extend(receiver.zip(amount).map(|(receiver, amount)| Share { receiver, amount }));
+    }
+    shares
 }
 
 /// Reads the field `credit_line`.
