@@ -174,9 +174,9 @@ struct Autopay {
     /// Day of the month; shorter months use their last day
     #[arg(long, value_name = "DAY", value_parser = clap::value_parser!(u8).range(1..=31))]
     day: u8,
-    /// Time of day, at the cluster's day offset [default: 09:00]
-    #[arg(long, value_name = "HH:MM", value_parser = read_time)]
-    at: Option<(u32, u32)>,
+    /// Time of day, at the cluster's day offset. Returning to the default needs --replace
+    #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
+    at: (u32, u32),
     /// Repay only the minimum due
     #[arg(long, conflicts_with = "amount")]
     minimum: bool,
@@ -385,7 +385,7 @@ fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
         None if args.remind => Part::Nothing,
         None => Part::Full,
     };
-    let (hour, minute) = args.at.unwrap_or(AT_DEFAULT);
+    let (hour, minute) = args.at;
     let or_card = match &args.or_card {
         Some(other) => {
             let account = context.account(&args.account)?;
@@ -402,7 +402,7 @@ fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
     {
         let (old, has_no_part) = (old.schedule, matches!(part, Part::Full));
         let flags = [
-            ("--at", args.at.is_none() && (old.hour, old.minute) != AT_DEFAULT),
+            ("--at", args.at == AT_DEFAULT && (old.hour, old.minute) != AT_DEFAULT),
             ("--amount", has_no_part && matches!(old.part, Part::Fixed(_))),
             ("--minimum", has_no_part && matches!(old.part, Part::Minimum)),
             ("--remind", has_no_part && matches!(old.part, Part::Nothing)),

@@ -22,9 +22,9 @@ pub(super) struct Plan {
     /// Up to 12 repayments within the next 400 days, such as 2027-01-08=600.00
     #[arg(value_name = "DATE=AMOUNT", required = true, value_parser = read_entry)]
     entries: Vec<(BusinessDate, String)>,
-    /// Time of day, at the cluster's day offset [default: 09:00]
-    #[arg(long, value_name = "HH:MM", value_parser = read_time)]
-    at: Option<(u32, u32)>,
+    /// Time of day, at the cluster's day offset. Returning to the default needs --replace
+    #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
+    at: (u32, u32),
     /// Pay from this card instead of the balance, at the fee in force on each day
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
@@ -59,7 +59,7 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     let from = args.from.as_ref().map(|from| resolve(&args.one.account, from, context));
     let from = from.transpose()?.map(|(_, from)| from);
     let (currency, (hour, minute)) =
-        (currency_of(context, account)?, args.at.unwrap_or(AT_DEFAULT));
+        (currency_of(context, account)?, args.at);
     let ms = u64::from(hour.saturating_mul(60).saturating_add(minute)).saturating_mul(60_000);
     app::block_on(async { Ok(context.connect().await?.day_offset().await?) })?.adopt();
     if !args.replace
@@ -74,7 +74,7 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
         check_none_omitted("the card's plan also has repayments on", unlisted)?;
         let is_moved = times.iter().any(|at| *at != BusinessDate::at(*at).start().plus_ms(ms));
         let flags = [
-            ("--at", args.at.is_none() && is_moved),
+            ("--at", args.at == AT_DEFAULT && is_moved),
             ("--from", from.is_none() && old.plan_from.is_some() && !times.is_empty()),
         ];
         omitted::check("the card's plan", &flags)?;
