@@ -58,8 +58,7 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     let (account, card) = resolve(&args.one.account, &args.one.card, context)?;
     let from = args.from.as_ref().map(|from| resolve(&args.one.account, from, context));
     let from = from.transpose()?.map(|(_, from)| from);
-    let (currency, (hour, minute)) =
-        (currency_of(context, account)?, args.at);
+    let (currency, (hour, minute)) = (currency_of(context, account)?, args.at);
     let ms = u64::from(hour.saturating_mul(60).saturating_add(minute)).saturating_mul(60_000);
     app::block_on(async { Ok(context.connect().await?.day_offset().await?) })?.adopt();
     if !args.replace
