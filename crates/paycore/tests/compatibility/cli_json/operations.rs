@@ -64,7 +64,7 @@ fn directory(cli: &mut Recorder) {
 fn load_test(cli: &mut Recorder) {
     let cluster = cli.cluster.endpoint.clone();
     cli.run(&format!(
-        "bench transfer-uniform --cluster {cluster} --count 200 --accounts 10 --out run"
+        "bench transfer-uniform --cluster {cluster} --disposable --count 200 --accounts 10 --out run"
     ));
     cli.run("verify run");
 }
