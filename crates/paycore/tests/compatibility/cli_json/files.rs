@@ -75,7 +75,7 @@ pub(super) fn export_tables(cli: &mut Recorder) {
 
 /// The command prints no JSON, so its file is pinned.
 pub(super) fn download_wallet(cli: &mut Recorder) {
-    let download = "wallet download acc_home --out home.json --timeout 60s";
+    let download = "wallet download acc_home --internal --out home.json --timeout 60s";
     let (code, _, stderr) = cli.cluster.run(download);
     assert_eq!(code, 0, "{stderr}");
     let file = std::fs::read(cli.cluster.home.path().join("home.json")).unwrap();

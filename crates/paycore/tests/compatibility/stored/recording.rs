@@ -187,10 +187,20 @@ pub(super) fn assert_same_answers(failure: &str, api: &Api, expected: &[Exchange
     assert!(changed.is_empty(), "{failure}:\n{}", changed.join("\n"));
 }
 
+/// The retry of a session or a merchant key that has ended is refused with its id.
+fn names_ended_credential(old: &Exchange, new: &Exchange) -> bool {
+    let name = old.answer.pointer("/credential/name").and_then(Value::as_str);
+    let id = name.filter(|_| old.request.key.is_some()).and_then(|it| it.rsplit('/').next());
+    let detail = new.answer["detail"].as_str().unwrap_or_default();
+    id.is_some_and(|id| detail.contains(&format!("has created {id}, which has expired")))
+}
+
 /// How a new answer differs from an old one. A rejection's wording may change; its code may not.
 fn differences((old, new): (&Exchange, &Exchange)) -> Vec<String> {
     let place = format!("{} {}", old.request.path, old.request.key.as_deref().unwrap_or(""));
-    if old.status != new.status {
+    if names_ended_credential(old, new) {
+        Vec::new()
+    } else if old.status != new.status {
         vec![format!("{place}: status {} became {}: {}", old.status, new.status, new.answer)]
     } else if old.is_success() {
         compare(&place, &old.answer, &new.answer)
