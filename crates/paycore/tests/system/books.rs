@@ -167,6 +167,8 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
     assert_eq!(export_over_http(&cluster), whole);
     assert!(whole.matches("\"journal\"").count() >= 24, "{whole}");
     assert_eq!(whole.matches("\"action\":\"clock\"").count(), 3);
+    // The clock has skipped the days after these.
+    let whole = export(&cluster, "--to 2027-03-03");
     let later = export(&cluster, "--from 2027-03-02 --to 2027-03-03");
     cluster.ids().into_iter().for_each(|node| cluster.kill_node(node));
     let verify = |text: &str| {

@@ -168,7 +168,7 @@ fn a_program_whose_payments_escape_the_faults_fails() {
     let script = format!(
         r#"while read -r id payer payee amount currency; do
             printf 'debit,credit,amount\n%s,%s,%d.%02d\n' $payer $payee $((amount / 100)) $((amount % 100)) > $PAYCORE_EXAM_STATE/legs.csv
-            {BINARY} multi-transfer --currency CNY --legs $PAYCORE_EXAM_STATE/legs.csv --endpoint $PAYCORE_EXAM_GRPC >&2 && echo $id paid
+            HOME=$PAYCORE_EXAM_STATE {BINARY} multi-transfer --currency CNY --legs $PAYCORE_EXAM_STATE/legs.csv --endpoint $PAYCORE_EXAM_GRPC >&2 && echo $id paid
         done"#
     );
     let report = report("3", &["sh", "-c", &script]);
