@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use app::exit::Failure;
-use client::{Freshness, RepaymentState};
+use client::{Freshness, RepaymentId, RepaymentState};
 use ledger::Rejection;
 
 use super::context::{CliContext, Sent, interrupted};
@@ -33,6 +33,15 @@ impl WaitArg {
         context: &CliContext<'_>,
     ) -> Result<(), Failure> {
         let Some(id) = sent.posted.repayment else { return Ok(()) };
+        self.until_done(id, sent, context).await
+    }
+
+    pub(super) async fn until_done(
+        &self,
+        id: RepaymentId,
+        sent: &Sent,
+        context: &CliContext<'_>,
+    ) -> Result<(), Failure> {
         let look = async || {
             Ok(match sent.client.repayment(id, Freshness::Linearizable).await?.state {
                 RepaymentState::Unpaid | RepaymentState::UnderWay => Progress::Pending,

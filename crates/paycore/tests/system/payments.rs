@@ -198,9 +198,7 @@ fn by_cards(run: &Run) {
 
     let sent = run.done(&format!("envelope send {lin} --total 10.00 --shares 1 --card salary"));
     let envelope = sent["envelope"].as_str().unwrap();
-    until("its bank has paid", || {
-        (run.done(&format!("envelope show {envelope}"))["state"] == "open").then_some(())
-    });
+    assert_eq!(run.done(&format!("envelope show {envelope}"))["state"], "open");
     run.done(&format!("envelope claim {envelope} {shop}"));
     assert_eq!(run.balance(lin), 40_000);
 }
