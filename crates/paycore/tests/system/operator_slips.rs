@@ -271,6 +271,12 @@ fn a_node_stops_rather_than_lose_committed_entries() {
 
     kill_all(&mut cluster);
     shell("rm -r n1 n2; mv old/* .");
+    // Node 2 passes for a volume's snapshot, and node 1 does once it has been refused as a copy.
+    shell("rm n2/ORIGIN");
+    cluster.start_node(2);
+    assert_refused(&cluster, "node --topology cluster.toml --id 1 --data n1", 70, "is a copy");
+    cluster.kill_node(2);
+    shell("rm n1/ORIGIN");
     cluster.start_node(1);
     cluster.start_node(2);
     until("the old copies are in a later term", || {

@@ -38,7 +38,7 @@ fn every_configuration_key_has_a_type_and_a_description() {
         "| `heartbeat_ms` | integer | `200` |",
         "| `api_key` | string | unset | API key",
         r#"| `kind` | `"sled"`, `"redb"`, `"memory"` | `"sled"` |"#,
-        r#"`"deny"` | `"hold"` |"#,
+        r#"`"hold"` | `"hold"` |"#,
         "### `[[banks]]`",
     ] {
         assert!(page.contains(row), "{row}\n{page}");

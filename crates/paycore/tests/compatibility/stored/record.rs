@@ -182,6 +182,8 @@ fn end_between_phases(deployment: &mut Deployment, prepared: &Prepared, clock: &
     cluster.json(&format!("cluster backup {BACKUP} --data {DATA}"));
     let (data, copy) = (cluster.data(1), cluster.home.path().join("killed"));
     assert!(Command::new("cp").arg("-a").args([&data, &copy]).status().unwrap().success());
+    // A node would refuse the copy. Releases before 0.6.0 write no such file.
+    drop(std::fs::remove_file(copy.join("ORIGIN")));
 
     // Only a running node can give its log to the continuous backup.
     cluster.start_all();
