@@ -48,7 +48,7 @@ impl WebhookTransport {
     /// stored while private receivers were allowed.
     pub async fn admit(&self, url: &str) -> Result<Url, ResolveError> {
         let url = self.check(url).ok().and_then(|()| Url::parse(url).ok());
-        let url = url.ok_or(ResolveError::Private)?;
+        let url = url.ok_or(ResolveError::Blocked)?;
         // Without a proxy, the client's resolver checks the name.
         if let Some(host) = url.domain().filter(|_| self.checks_for_proxy) {
             check_public(look_up(host)).await?;
@@ -57,13 +57,15 @@ impl WebhookTransport {
     }
 }
 
-/// Why a receiver's host name gave no address.
+/// Why a receiver's URL gave no address.
 #[derive(Debug, thiserror::Error)]
 pub enum ResolveError {
     #[error("the host name does not resolve")]
     NotFound(#[source] std::io::Error),
-    #[error("the address is private, or has no TLS")]
+    #[error("the host has no public address")]
     Private,
+    #[error("the address is private, or has no TLS")]
+    Blocked,
 }
 
 #[derive(Debug)]

@@ -20,7 +20,7 @@ pub(super) fn classify(error: &reqwest::Error, has_proxy: bool) -> DeliveryFailu
         let is_refused = |error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
         let unreachable = match cause.downcast_ref() {
             Some(ResolveError::NotFound(_)) => DeliveryFailure::Dns,
-            Some(ResolveError::Private) => DeliveryFailure::BlockedAddress,
+            Some(ResolveError::Private | ResolveError::Blocked) => DeliveryFailure::BlockedAddress,
             None if cause.downcast_ref().is_some_and(is_refused) => {
                 DeliveryFailure::ConnectionRefused
             }

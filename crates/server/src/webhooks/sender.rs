@@ -83,7 +83,7 @@ impl Sender {
     ) -> Result<Target, DeliveryFailure> {
         let url = self.http.transport.admit(&body.url).await.map_err(|why| match why {
             ResolveError::NotFound(_) => DeliveryFailure::Dns,
-            ResolveError::Private => DeliveryFailure::BlockedAddress,
+            ResolveError::Private | ResolveError::Blocked => DeliveryFailure::BlockedAddress,
         })?;
         let mut headers = HeaderMap::new();
         if let Some(header) = body.header() {
