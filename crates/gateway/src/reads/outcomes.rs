@@ -34,12 +34,16 @@ impl Reads {
             let own = if is_used { spare } else { scoped };
             (own, self.final_reply(&own, deadline).await?)
         };
+        // Such a key was used up by the same call in another scope, where it may have paid.
+        if scoped.operation == Operation::Transfer && is_fence(reply) {
+            return Err(refused(Refusal::OutcomeNotFound));
+        }
         // A credential's rejection says nothing of the sender's own call, which may have paid from another source of funds.
         if own == scoped
             && rejection(reply).is_some()
             && let Some(other) = other_scope(asked, context)
             && self.is_marked_by_another(&scoped, sender, deadline).await?
-            && self.is_known(&other, deadline).await?
+            && self.find_reply(&other, deadline).await?.is_some_and(|it| !is_fence(it))
             && !self.is_marked_by_another(&other, sender, deadline).await?
         {
             return Err(refused(Refusal::OutcomeNotFound));
@@ -200,6 +204,11 @@ fn other_scope(asked: &v1::LookupOutcomeRequest, context: TenantContext<'_>) -> 
 
 fn rejection(reply: Reply) -> Option<Rejection> {
     reply.answer()?.outcome.err()
+}
+
+/// A transfer's key is fenced by a payment to oneself. A caller's own such request cannot be told from that, and has moved nothing.
+fn is_fence(reply: Reply) -> bool {
+    rejection(reply) == Some(Rejection::SameAccount)
 }
 
 fn read_reply(answer: Option<&Answer>) -> Result<Reply, Status> {
