@@ -96,6 +96,21 @@ func TestACallPassesADeadAndASilentGateway(t *testing.T) {
 	})
 }
 
+func TestAKeyInUseHasItsOwnErrorAndIsFinal(t *testing.T) {
+	for _, code := range []string{CodeKeyReused, CodeKeyTooOld} {
+		bothWays(t, func(t *testing.T, ctx context.Context) {
+			client := connect(t, Config{}, (&fake{pay: script("OUTCOME_UNKNOWN", "UNAUTHENTICATED", code, "posted")}).start(t))
+			_, err := client.Transfer(ctx, &v1.TransferRequest{})
+			_, err = client.Transfer(ctx, &v1.TransferRequest{IdempotencyKey: errorAs[*OutcomeUnknownError](t, err).IdempotencyKey})
+			equal(t, "the code", errorAs[*KeyInUseError](t, err).Code, code)
+			equal(t, "it is a rejection", errors.As(err, new(*RejectedError)), false)
+			must(client.Transfer(ctx, &v1.TransferRequest{}))
+		})
+		_, err := Result(&v1.Outcome{Result: &v1.Outcome_Rejected{Rejected: &v1.Rejected{Code: code}}})
+		errorAs[*KeyInUseError](t, err)
+	}
+}
+
 func TestAPartlyPaidTransferIsNoRejection(t *testing.T) {
 	legs := map[string]string{"paid_legs": "0,2", "returned_legs": "1,3", "returned_reasons": "ACCOUNT_CLOSED,", "transfer": "tr"}
 	gateway := (&fake{pay: func(*v1.TransferRequest) (*v1.Outcome, error) {

@@ -39,8 +39,7 @@ func (d *Details) describe() string {
 // RejectedError is the ledger's final answer to a key: no money moved. Fix the cause, and use a new key. A read of a missing
 // object is also rejected.
 //
-// There are exceptions. After [CodeKeyReused] or [CodeKeyTooOld], an earlier request with the key may have moved money. After
-// [CodeSignatureInvalid], [CodeSignatureExpired] or [CodeDeviceKeyNotFound], sign again and keep the key.
+// After [CodeSignatureInvalid], [CodeSignatureExpired] or [CodeDeviceKeyNotFound], sign again and keep the key.
 type RejectedError struct {
 	Details
 	// Replayed says that this is the stored outcome of an earlier attempt.
@@ -48,6 +47,16 @@ type RejectedError struct {
 }
 
 func (e *RejectedError) Error() string { return "paycore: " + e.describe() }
+
+// KeyInUseError says that another request has the key ([CodeKeyReused]) or may have had it ([CodeKeyTooOld]), and may have
+// moved money. It is final for this request. Find out what the other one did before you pay with a new key.
+type KeyInUseError struct {
+	Details
+	// Replayed says that this is the stored outcome of an earlier attempt.
+	Replayed bool
+}
+
+func (e *KeyInUseError) Error() string { return "paycore: " + e.describe() }
 
 // PartlyPaidError is the final answer to a multi-leg transfer of which some legs came back and the others stay paid. Send
 // only the returned legs again, with a new key. It is not a [RejectedError], so that nobody pays the whole again.
@@ -87,8 +96,8 @@ func (e *UnavailableError) Error() string {
 	return "paycore: " + e.describe() + "; this call applied nothing"
 }
 
-// OutcomeUnknownError says that the request may have been applied. Send it again with IdempotencyKey until it succeeds or
-// is rejected. Its code is always [CodeOutcomeUnknown].
+// OutcomeUnknownError says that the request may have been applied. Send it again with IdempotencyKey until you get a
+// final answer. Its code is always [CodeOutcomeUnknown].
 type OutcomeUnknownError struct {
 	Details
 	// Outcomes has the latest outcome of each item of a batch or a payroll, if any attempt was answered.
@@ -121,6 +130,8 @@ func (f *failure) verdict(key string, mayBeApplied bool) error {
 	switch {
 	case f.kind == rejected && (f.Code == CodePartlyPaid || f.Code == CodeReturned && f.mayHavePaidLegs()):
 		return partlyPaid(details)
+	case f.kind == rejected && (f.Code == CodeKeyReused || f.Code == CodeKeyTooOld):
+		return &KeyInUseError{Details: details, Replayed: f.replayed}
 	case f.kind == rejected:
 		return &RejectedError{Details: details, Replayed: f.replayed}
 	case mayBeApplied:

@@ -82,7 +82,7 @@ func (u *unanswered) end(method string, request proto.Message, call *call, err e
 	switch err.(type) {
 	case *OutcomeUnknownError:
 		isUnknown = call.isKeyInvented
-	case nil, *RejectedError, *PartlyPaidError:
+	case nil, *RejectedError, *KeyInUseError, *PartlyPaidError:
 		isFinal = !call.isKeyInvented && u.hasAny.Load()
 	}
 	if !isUnknown && !isFinal {

@@ -98,7 +98,7 @@ class Shop:
         self.assertEqual(seen["wealth"], str(WEALTH))
         self.assertEqual(
             seen["errors"],
-            ["RejectedError REFUND_EXCEEDED", "RejectedError KEY_REUSED", "RefusedError UNAUTHENTICATED"],
+            ["RejectedError REFUND_EXCEEDED", "KeyInUseError KEY_REUSED", "RefusedError UNAUTHENTICATED"],
         )
 
         # The ledger's own account of it, read without an SDK.

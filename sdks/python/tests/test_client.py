@@ -185,6 +185,17 @@ class ClientTest(unittest.TestCase):
         for unpaid in [error(returned_legs="0,1", paid_legs=""), error(legs="1")]:
             self.assertIs(type(unpaid), paycore.RejectedError)
 
+    def test_a_key_in_use_has_its_own_error_and_is_final(self):
+        for code in ["KEY_REUSED", "KEY_TOO_OLD"]:
+            client, _ = self.script(UNKNOWN, problem(401, "UNAUTHENTICATED"), problem(422, code), POSTED)
+            with self.assertRaises(paycore.OutcomeUnknownError) as unknown:
+                client.transfer(TRANSFER)
+            with self.assertRaises(paycore.KeyInUseError) as caught:
+                client.transfer(TRANSFER, idempotency_key=unknown.exception.idempotency_key)
+            self.assertEqual(caught.exception.code, code)
+            self.assertNotIsInstance(caught.exception, paycore.RejectedError)
+            client.transfer(TRANSFER)
+
     def test_a_payment_with_an_unknown_outcome_is_not_made_again_without_a_key(self):
         client, requests = self.script(UNKNOWN, problem(401, "UNAUTHENTICATED"), POSTED)
         with self.assertRaises(paycore.OutcomeUnknownError) as unknown:

@@ -39,6 +39,14 @@ export class RejectedError extends CallError {
   override name = "RejectedError";
 }
 
+/**
+ * Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money.
+ * This is final for the request. Find out what the other one did before you pay with a new key.
+ */
+export class KeyInUseError extends CallError {
+  override name = "KeyInUseError";
+}
+
 /** Some legs of a multi-leg transfer came back, and the others stay paid. Send only the returned legs again. */
 export class PartlyPaidError extends CallError {
   override name = "PartlyPaidError";
@@ -70,7 +78,7 @@ export class UnavailableError extends CallError {
 }
 
 /**
- * The request may have been applied. Send it again with `idempotencyKey` until it succeeds or is rejected.
+ * The request may have been applied. Send it again with `idempotencyKey` until you get a final answer.
  * `problem` and `code` are those of the last attempt.
  */
 export class OutcomeUnknownError extends CallError {

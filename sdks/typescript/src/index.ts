@@ -3,6 +3,7 @@
 export { Client } from "./client.js";
 export {
   CallError,
+  KeyInUseError,
   OutcomeUnknownError,
   PartlyPaidError,
   PaycoreError,

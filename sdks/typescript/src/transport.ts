@@ -8,6 +8,7 @@
 import { Batch } from "./batch.js";
 import {
   type CallError,
+  KeyInUseError,
   OutcomeUnknownError,
   PartlyPaidError,
   RefusedError,
@@ -224,7 +225,7 @@ export class Transport {
       if (retries && !signal?.aborted) continue;
 
       const error = verdict(result, isUnknown, key, batch);
-      if (error instanceof RejectedError || error instanceof PartlyPaidError) settle();
+      if (error instanceof RejectedError || error instanceof KeyInUseError || error instanceof PartlyPaidError) settle();
       const sent = isKeyInvented && error instanceof OutcomeUnknownError ? payment() : undefined;
       if (key && sent) this.#unanswered.remember(key, sent);
       throw error;
@@ -340,7 +341,10 @@ function verdict({ message, problem, cause }: Failure, isUnknown: boolean, idemp
   const mayBePaid = problem?.metadata?.["paid_legs"] ?? problem?.metadata?.["returned_legs"];
   if (problem?.code === "PARTLY_PAID" || (problem?.code === "RETURNED" && mayBePaid)) return new PartlyPaidError(message, details);
   // The rejection of a whole batch is not the outcome of its items.
-  if (problem && REJECTIONS.has(problem.code) && !(batch && isUnknown)) return new RejectedError(message, details);
+  if (problem && REJECTIONS.has(problem.code) && !(batch && isUnknown)) {
+    const isKeyInUse = problem.code === "KEY_REUSED" || problem.code === "KEY_TOO_OLD";
+    return isKeyInUse ? new KeyInUseError(message, details) : new RejectedError(message, details);
+  }
   if (isUnknown) {
     const error = new OutcomeUnknownError(`the request may have been applied; the last attempt got ${message}`, details);
     error.outcomes = batch?.outcomes ?? [];

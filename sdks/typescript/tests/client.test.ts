@@ -16,6 +16,7 @@ import {
   type ClientOptions,
   ErrorCode,
   EventType,
+  KeyInUseError,
   OutcomeUnknownError,
   PartlyPaidError,
   RefusedError,
@@ -131,6 +132,18 @@ test("a split that is paid in part has its own error", async () => {
   assert.ok((await error({ returned_legs: "1" }, "PARTLY_PAID")) instanceof PartlyPaidError);
   for (const unpaid of [await error({ returned_legs: "0,1", paid_legs: "" }), await error({ legs: "1" })]) {
     assert.ok(unpaid instanceof RejectedError);
+  }
+});
+
+test("a key in use has its own error, and is final", async () => {
+  for (const code of ["KEY_REUSED", "KEY_TOO_OLD"]) {
+    const { client } = await script([UNKNOWN, problem(401, "UNAUTHENTICATED"), problem(422, code), POSTED]);
+    const { idempotencyKey } = (await client.transfer(TRANSFER).catch((thrown: unknown) => thrown)) as CallError;
+    const error = await client.transfer(TRANSFER, { idempotencyKey }).catch((thrown: unknown) => thrown);
+    assert.equal(error instanceof RejectedError, false);
+    assert.ok(error instanceof KeyInUseError);
+    assert.deepEqual([error.name, error.code], ["KeyInUseError", code]);
+    await client.transfer(TRANSFER);
   }
 });
 

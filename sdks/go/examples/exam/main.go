@@ -48,7 +48,7 @@ func pay(client *paycore.Client, order *v1.TransferRequest) string {
 		switch {
 		case err == nil:
 			return "paid"
-		case errors.As(err, new(*paycore.RejectedError)) && paycore.ErrorCode(err) != paycore.CodeKeyReused:
+		case errors.As(err, new(*paycore.RejectedError)):
 			return "rejected"
 		case errors.As(err, new(*paycore.OutcomeUnknownError)), errors.As(err, new(*paycore.UnavailableError)):
 			log.Printf("%s: %v", order.IdempotencyKey, err)

@@ -11,6 +11,7 @@ from ._catalogue import ErrorCode, EventType
 from ._client import AsyncClient, Client
 from ._errors import (
     CallError,
+    KeyInUseError,
     OutcomeUnknownError,
     PartlyPaidError,
     PaycoreError,
@@ -35,6 +36,7 @@ __all__ = [
     "Device",
     "ErrorCode",
     "EventType",
+    "KeyInUseError",
     "Message",
     "OutcomeUnknownError",
     "PartlyPaidError",

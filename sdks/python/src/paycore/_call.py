@@ -18,7 +18,15 @@ import httpx
 
 from ._batch import Batch
 from ._catalogue import REJECTIONS
-from ._errors import CallError, OutcomeUnknownError, PartlyPaidError, RefusedError, RejectedError, UnavailableError
+from ._errors import (
+    CallError,
+    KeyInUseError,
+    OutcomeUnknownError,
+    PartlyPaidError,
+    RefusedError,
+    RejectedError,
+    UnavailableError,
+)
 from ._keys import new_idempotency_key, quote_key
 from ._request import Request
 from ._signatures import Device, Signing
@@ -166,7 +174,7 @@ class Call:
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         """An error that is no `CallError`, such as a cancellation, leaves the outcome unknown too."""
         unanswered = self._gateways.unanswered
-        is_final = error is None or isinstance(error, RejectedError | PartlyPaidError)
+        is_final = error is None or isinstance(error, RejectedError | KeyInUseError | PartlyPaidError)
         is_unknown = not is_final and not isinstance(error, RefusedError | UnavailableError)
         matters = is_unknown if self._is_key_invented else is_final and unanswered
         if matters and self._key is not None and is_payment(self._request):
@@ -224,7 +232,8 @@ class Call:
             return PartlyPaidError(str(last), problem, key)
         # The rejection of a whole batch is not the outcome of its items.
         if code in REJECTIONS and not (self._batch and self._is_unknown):
-            return RejectedError(str(last), problem, key)
+            kind = KeyInUseError if code in ("KEY_REUSED", "KEY_TOO_OLD") else RejectedError
+            return kind(str(last), problem, key)
         if self._is_unknown:
             error = OutcomeUnknownError(f"the request may have been applied; the last attempt got {last}", problem, key)
             error.outcomes = self._batch.outcomes if self._batch else ()

@@ -28,6 +28,13 @@ class RejectedError(CallError):
     """The ledger rejected the request. This is final for its key: fix the cause, and use a new key."""
 
 
+class KeyInUseError(CallError):
+    """Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money.
+
+    This is final for the request. Find out what the other one did before you pay with a new key.
+    """
+
+
 class PartlyPaidError(CallError):
     """Some legs of a multi-leg transfer came back, and the others stay paid. Send only the returned legs again.
 
@@ -62,7 +69,7 @@ class UnavailableError(CallError):
 
 
 class OutcomeUnknownError(CallError):
-    """The request may have been applied. Send it again with `idempotency_key` until it succeeds or is rejected.
+    """The request may have been applied. Send it again with `idempotency_key` until you get a final answer.
 
     `problem` and `code` are those of the last attempt. For a batch or a payroll, `outcomes` has each item's latest, if
     any attempt was answered.

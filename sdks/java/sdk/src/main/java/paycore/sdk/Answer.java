@@ -78,6 +78,6 @@ final class Answer<R> extends CompletableFuture<R> {
   }
 
   private static boolean isFinal(Throwable error) {
-    return error instanceof RejectedException || error instanceof PartlyPaidException;
+    return error instanceof RejectedException || error instanceof KeyInUseException || error instanceof PartlyPaidException;
   }
 }

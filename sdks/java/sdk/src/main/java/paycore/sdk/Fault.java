@@ -149,10 +149,17 @@ record Fault(
 
   PaycoreException toException(String key) {
     return switch (kind) {
-      case REJECTED -> PartlyPaidException.describes(this, false) ? new PartlyPaidException(this, key) : new RejectedException(this, key);
+      case REJECTED -> rejection(key);
       case REFUSED -> new RefusedException(this, key);
       case NOT_APPLIED -> new UnavailableException(this, key);
       case UNKNOWN -> new OutcomeUnknownException(this, key, List.of());
     };
+  }
+
+  private PaycoreException rejection(String key) {
+    if (KeyInUseException.describes(this)) {
+      return new KeyInUseException(this, key);
+    }
+    return PartlyPaidException.describes(this, false) ? new PartlyPaidException(this, key) : new RejectedException(this, key);
   }
 }

@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /** Why a call did not succeed. The subclass tells whether the request may have been applied. */
 public abstract sealed class PaycoreException extends RuntimeException
-    permits RejectedException, PartlyPaidException, RefusedException, UnavailableException, OutcomeUnknownException {
+    permits RejectedException, KeyInUseException, PartlyPaidException, RefusedException, UnavailableException, OutcomeUnknownException {
   private static final long serialVersionUID = 1L;
 
   private final String code;

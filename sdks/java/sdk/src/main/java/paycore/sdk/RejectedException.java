@@ -1,10 +1,6 @@
 package paycore.sdk;
 
-/**
- * The ledger's final answer for this key, or a missing object in a read.
- *
- * <p>After {@code KEY_REUSED} or {@code KEY_TOO_OLD}, an earlier request with this key may have moved money.
- */
+/** The ledger's final answer for this key, or a missing object in a read. */
 public final class RejectedException extends PaycoreException {
   private static final long serialVersionUID = 1L;
 

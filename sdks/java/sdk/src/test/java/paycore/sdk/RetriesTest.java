@@ -218,6 +218,21 @@ class RetriesTest extends FakeCluster {
   }
 
   @Test
+  void aKeyInUseHasItsOwnExceptionAndIsFinal() throws Exception {
+    PaycoreClient client = singly(client(first));
+    for (String code : List.of("KEY_REUSED", "KEY_TOO_OLD")) {
+      // The second round is sent only if the first one's answer has settled the payment.
+      var call = client.callAsync(TRANSFER, transfer(""));
+      first.next(TRANSFER).cut();
+      first.next(TRANSFER).fail(coded(Code.UNAUTHENTICATED, "UNAUTHENTICATED"));
+      String key = failure(OutcomeUnknownException.class, call).idempotencyKey().orElseThrow();
+      var resumed = client.callAsync(TRANSFER, transfer(key));
+      first.next(TRANSFER).fail(coded(Code.FAILED_PRECONDITION, code));
+      assertEquals(code, failure(KeyInUseException.class, resumed).code());
+    }
+  }
+
+  @Test
   void anInterruptedWriteIsUnknown() throws Exception {
     PaycoreClient client = client(first);
     Thread.currentThread().interrupt();
