@@ -361,7 +361,7 @@ type AuthorizedPayment struct {
 	Instalments *InstalmentTerms `protobuf:"bytes,6,opt,name=instalments,proto3" json:"instalments,omitempty"`
 	// For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
 	// Responses omit them.
-	Receivers     []*DirectedShare `protobuf:"bytes,7,rep,name=receivers,proto3" json:"receivers,omitempty"`
+	Receivers     []*AuthorizedShare `protobuf:"bytes,7,rep,name=receivers,proto3" json:"receivers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -438,9 +438,64 @@ func (x *AuthorizedPayment) GetInstalments() *InstalmentTerms {
 	return nil
 }
 
-func (x *AuthorizedPayment) GetReceivers() []*DirectedShare {
+func (x *AuthorizedPayment) GetReceivers() []*AuthorizedShare {
 	if x != nil {
 		return x.Receivers
+	}
+	return nil
+}
+
+// One receiver's share of an authorized envelope.
+type AuthorizedShare struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The receiver: `accounts/acc_…`.
+	Account string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	// The share, in the payment's currency.
+	Amount        *Money `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuthorizedShare) Reset() {
+	*x = AuthorizedShare{}
+	mi := &file_paycore_v1_wallets_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuthorizedShare) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuthorizedShare) ProtoMessage() {}
+
+func (x *AuthorizedShare) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_wallets_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuthorizedShare.ProtoReflect.Descriptor instead.
+func (*AuthorizedShare) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *AuthorizedShare) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *AuthorizedShare) GetAmount() *Money {
+	if x != nil {
+		return x.Amount
 	}
 	return nil
 }
@@ -466,7 +521,7 @@ type CreateAuthorizationRequest struct {
 
 func (x *CreateAuthorizationRequest) Reset() {
 	*x = CreateAuthorizationRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[3]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +529,7 @@ func (x *CreateAuthorizationRequest) Reset() {
 func (*CreateAuthorizationRequest) ProtoMessage() {}
 
 func (x *CreateAuthorizationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[3]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +542,7 @@ func (x *CreateAuthorizationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAuthorizationRequest.ProtoReflect.Descriptor instead.
 func (*CreateAuthorizationRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{3}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CreateAuthorizationRequest) GetIdempotencyKey() string {
@@ -551,7 +606,7 @@ type Authorization struct {
 
 func (x *Authorization) Reset() {
 	*x = Authorization{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[4]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -563,7 +618,7 @@ func (x *Authorization) String() string {
 func (*Authorization) ProtoMessage() {}
 
 func (x *Authorization) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[4]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -576,7 +631,7 @@ func (x *Authorization) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorization.ProtoReflect.Descriptor instead.
 func (*Authorization) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{4}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Authorization) GetName() string {
@@ -641,7 +696,7 @@ type CreateStandingAuthorizationRequest struct {
 
 func (x *CreateStandingAuthorizationRequest) Reset() {
 	*x = CreateStandingAuthorizationRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[5]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -649,7 +704,7 @@ func (x *CreateStandingAuthorizationRequest) Reset() {
 func (*CreateStandingAuthorizationRequest) ProtoMessage() {}
 
 func (x *CreateStandingAuthorizationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[5]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -662,7 +717,7 @@ func (x *CreateStandingAuthorizationRequest) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use CreateStandingAuthorizationRequest.ProtoReflect.Descriptor instead.
 func (*CreateStandingAuthorizationRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{5}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CreateStandingAuthorizationRequest) GetIdempotencyKey() string {
@@ -753,7 +808,7 @@ type StandingAuthorization struct {
 
 func (x *StandingAuthorization) Reset() {
 	*x = StandingAuthorization{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[6]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -765,7 +820,7 @@ func (x *StandingAuthorization) String() string {
 func (*StandingAuthorization) ProtoMessage() {}
 
 func (x *StandingAuthorization) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[6]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -778,7 +833,7 @@ func (x *StandingAuthorization) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandingAuthorization.ProtoReflect.Descriptor instead.
 func (*StandingAuthorization) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{6}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StandingAuthorization) GetName() string {
@@ -850,7 +905,7 @@ type RevokeAuthorizationRequest struct {
 
 func (x *RevokeAuthorizationRequest) Reset() {
 	*x = RevokeAuthorizationRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[7]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -862,7 +917,7 @@ func (x *RevokeAuthorizationRequest) String() string {
 func (*RevokeAuthorizationRequest) ProtoMessage() {}
 
 func (x *RevokeAuthorizationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[7]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -875,7 +930,7 @@ func (x *RevokeAuthorizationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAuthorizationRequest.ProtoReflect.Descriptor instead.
 func (*RevokeAuthorizationRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{7}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RevokeAuthorizationRequest) GetIdempotencyKey() string {
@@ -913,7 +968,7 @@ type CreateDeviceKeyRequest struct {
 
 func (x *CreateDeviceKeyRequest) Reset() {
 	*x = CreateDeviceKeyRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[8]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +976,7 @@ func (x *CreateDeviceKeyRequest) Reset() {
 func (*CreateDeviceKeyRequest) ProtoMessage() {}
 
 func (x *CreateDeviceKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[8]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,7 +989,7 @@ func (x *CreateDeviceKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateDeviceKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateDeviceKeyRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{8}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CreateDeviceKeyRequest) GetIdempotencyKey() string {
@@ -1000,7 +1055,7 @@ type DeviceKey struct {
 
 func (x *DeviceKey) Reset() {
 	*x = DeviceKey{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[9]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1012,7 +1067,7 @@ func (x *DeviceKey) String() string {
 func (*DeviceKey) ProtoMessage() {}
 
 func (x *DeviceKey) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[9]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1025,7 +1080,7 @@ func (x *DeviceKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceKey.ProtoReflect.Descriptor instead.
 func (*DeviceKey) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{9}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeviceKey) GetName() string {
@@ -1083,7 +1138,7 @@ type RevokeDeviceKeyRequest struct {
 
 func (x *RevokeDeviceKeyRequest) Reset() {
 	*x = RevokeDeviceKeyRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[10]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1095,7 +1150,7 @@ func (x *RevokeDeviceKeyRequest) String() string {
 func (*RevokeDeviceKeyRequest) ProtoMessage() {}
 
 func (x *RevokeDeviceKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[10]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1108,7 +1163,7 @@ func (x *RevokeDeviceKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDeviceKeyRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDeviceKeyRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{10}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RevokeDeviceKeyRequest) GetIdempotencyKey() string {
@@ -1142,7 +1197,7 @@ type EnableVerificationMethodRequest struct {
 
 func (x *EnableVerificationMethodRequest) Reset() {
 	*x = EnableVerificationMethodRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1150,7 +1205,7 @@ func (x *EnableVerificationMethodRequest) Reset() {
 func (*EnableVerificationMethodRequest) ProtoMessage() {}
 
 func (x *EnableVerificationMethodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[11]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1163,7 +1218,7 @@ func (x *EnableVerificationMethodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableVerificationMethodRequest.ProtoReflect.Descriptor instead.
 func (*EnableVerificationMethodRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{11}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EnableVerificationMethodRequest) GetIdempotencyKey() string {
@@ -1209,7 +1264,7 @@ type DisableVerificationMethodRequest struct {
 
 func (x *DisableVerificationMethodRequest) Reset() {
 	*x = DisableVerificationMethodRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1221,7 +1276,7 @@ func (x *DisableVerificationMethodRequest) String() string {
 func (*DisableVerificationMethodRequest) ProtoMessage() {}
 
 func (x *DisableVerificationMethodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[12]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1234,7 +1289,7 @@ func (x *DisableVerificationMethodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisableVerificationMethodRequest.ProtoReflect.Descriptor instead.
 func (*DisableVerificationMethodRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{12}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DisableVerificationMethodRequest) GetIdempotencyKey() string {
@@ -1269,7 +1324,7 @@ type GetProtectionRequest struct {
 
 func (x *GetProtectionRequest) Reset() {
 	*x = GetProtectionRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1281,7 +1336,7 @@ func (x *GetProtectionRequest) String() string {
 func (*GetProtectionRequest) ProtoMessage() {}
 
 func (x *GetProtectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[13]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1294,7 +1349,7 @@ func (x *GetProtectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProtectionRequest.ProtoReflect.Descriptor instead.
 func (*GetProtectionRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{13}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetProtectionRequest) GetAccount() string {
@@ -1325,7 +1380,7 @@ type Protection struct {
 
 func (x *Protection) Reset() {
 	*x = Protection{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1337,7 +1392,7 @@ func (x *Protection) String() string {
 func (*Protection) ProtoMessage() {}
 
 func (x *Protection) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[14]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1350,7 +1405,7 @@ func (x *Protection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Protection.ProtoReflect.Descriptor instead.
 func (*Protection) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{14}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Protection) GetIsProtected() bool {
@@ -1413,7 +1468,7 @@ type WalletLimit struct {
 
 func (x *WalletLimit) Reset() {
 	*x = WalletLimit{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1425,7 +1480,7 @@ func (x *WalletLimit) String() string {
 func (*WalletLimit) ProtoMessage() {}
 
 func (x *WalletLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[15]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1438,7 +1493,7 @@ func (x *WalletLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WalletLimit.ProtoReflect.Descriptor instead.
 func (*WalletLimit) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{15}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WalletLimit) GetName() string {
@@ -1485,7 +1540,7 @@ type SetWalletDefaultsRequest struct {
 
 func (x *SetWalletDefaultsRequest) Reset() {
 	*x = SetWalletDefaultsRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1497,7 +1552,7 @@ func (x *SetWalletDefaultsRequest) String() string {
 func (*SetWalletDefaultsRequest) ProtoMessage() {}
 
 func (x *SetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[16]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1510,7 +1565,7 @@ func (x *SetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetWalletDefaultsRequest.ProtoReflect.Descriptor instead.
 func (*SetWalletDefaultsRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{16}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetWalletDefaultsRequest) GetIdempotencyKey() string {
@@ -1543,7 +1598,7 @@ type GetWalletDefaultsRequest struct {
 
 func (x *GetWalletDefaultsRequest) Reset() {
 	*x = GetWalletDefaultsRequest{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[17]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1610,7 @@ func (x *GetWalletDefaultsRequest) String() string {
 func (*GetWalletDefaultsRequest) ProtoMessage() {}
 
 func (x *GetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[17]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1623,7 @@ func (x *GetWalletDefaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetWalletDefaultsRequest.ProtoReflect.Descriptor instead.
 func (*GetWalletDefaultsRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{17}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{18}
 }
 
 // A tenant's defaults for new accounts.
@@ -1584,7 +1639,7 @@ type WalletDefaults struct {
 
 func (x *WalletDefaults) Reset() {
 	*x = WalletDefaults{}
-	mi := &file_paycore_v1_wallets_proto_msgTypes[18]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1596,7 +1651,7 @@ func (x *WalletDefaults) String() string {
 func (*WalletDefaults) ProtoMessage() {}
 
 func (x *WalletDefaults) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_wallets_proto_msgTypes[18]
+	mi := &file_paycore_v1_wallets_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1609,7 +1664,7 @@ func (x *WalletDefaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WalletDefaults.ProtoReflect.Descriptor instead.
 func (*WalletDefaults) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{18}
+	return file_paycore_v1_wallets_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WalletDefaults) GetIsProtected() bool {
@@ -1631,7 +1686,7 @@ var File_paycore_v1_wallets_proto protoreflect.FileDescriptor
 const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\n" +
 	"\x18paycore/v1/wallets.proto\x12\n" +
-	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1apaycore/v1/envelopes.proto\x1a\x1cpaycore/v1/instalments.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\x8d\x01\n" +
+	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1cpaycore/v1/instalments.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\x8d\x01\n" +
 	"\x14ProtectWalletRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x122\n" +
@@ -1639,7 +1694,7 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\x16UnprotectWalletRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12$\n" +
-	"\bpassword\x18\x03 \x01(\tB\b\x8a\xb5\x18\x04\b\x010\x01R\bpassword\"\xdc\x02\n" +
+	"\bpassword\x18\x03 \x01(\tB\b\x8a\xb5\x18\x04\b\x010\x01R\bpassword\"\xde\x02\n" +
 	"\x11AuthorizedPayment\x12\x14\n" +
 	"\x05payee\x18\x01 \x01(\tR\x05payee\x121\n" +
 	"\x06amount\x18\x02 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12.\n" +
@@ -1647,8 +1702,11 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\torder_key\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\borderKey\x12'\n" +
 	"\vcredit_line\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\n" +
 	"creditLine\x12=\n" +
-	"\vinstalments\x18\x06 \x01(\v2\x1b.paycore.v1.InstalmentTermsR\vinstalments\x12A\n" +
-	"\treceivers\x18\a \x03(\v2\x19.paycore.v1.DirectedShareB\b\x8a\xb5\x18\x04\x10\x01 dR\treceivers\"\xaf\x02\n" +
+	"\vinstalments\x18\x06 \x01(\v2\x1b.paycore.v1.InstalmentTermsR\vinstalments\x12C\n" +
+	"\treceivers\x18\a \x03(\v2\x1b.paycore.v1.AuthorizedShareB\b\x8a\xb5\x18\x04\x10\x01 dR\treceivers\"f\n" +
+	"\x0fAuthorizedShare\x12 \n" +
+	"\aaccount\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\aaccount\x121\n" +
+	"\x06amount\x18\x02 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\"\xaf\x02\n" +
 	"\x1aCreateAuthorizationRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12E\n" +
@@ -1807,7 +1865,7 @@ func file_paycore_v1_wallets_proto_rawDescGZIP() []byte {
 }
 
 var file_paycore_v1_wallets_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_paycore_v1_wallets_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_paycore_v1_wallets_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_paycore_v1_wallets_proto_goTypes = []any{
 	(VerificationMethod)(0),                    // 0: paycore.v1.VerificationMethod
 	(AuthorizedKind)(0),                        // 1: paycore.v1.AuthorizedKind
@@ -1815,89 +1873,90 @@ var file_paycore_v1_wallets_proto_goTypes = []any{
 	(*ProtectWalletRequest)(nil),               // 3: paycore.v1.ProtectWalletRequest
 	(*UnprotectWalletRequest)(nil),             // 4: paycore.v1.UnprotectWalletRequest
 	(*AuthorizedPayment)(nil),                  // 5: paycore.v1.AuthorizedPayment
-	(*CreateAuthorizationRequest)(nil),         // 6: paycore.v1.CreateAuthorizationRequest
-	(*Authorization)(nil),                      // 7: paycore.v1.Authorization
-	(*CreateStandingAuthorizationRequest)(nil), // 8: paycore.v1.CreateStandingAuthorizationRequest
-	(*StandingAuthorization)(nil),              // 9: paycore.v1.StandingAuthorization
-	(*RevokeAuthorizationRequest)(nil),         // 10: paycore.v1.RevokeAuthorizationRequest
-	(*CreateDeviceKeyRequest)(nil),             // 11: paycore.v1.CreateDeviceKeyRequest
-	(*DeviceKey)(nil),                          // 12: paycore.v1.DeviceKey
-	(*RevokeDeviceKeyRequest)(nil),             // 13: paycore.v1.RevokeDeviceKeyRequest
-	(*EnableVerificationMethodRequest)(nil),    // 14: paycore.v1.EnableVerificationMethodRequest
-	(*DisableVerificationMethodRequest)(nil),   // 15: paycore.v1.DisableVerificationMethodRequest
-	(*GetProtectionRequest)(nil),               // 16: paycore.v1.GetProtectionRequest
-	(*Protection)(nil),                         // 17: paycore.v1.Protection
-	(*WalletLimit)(nil),                        // 18: paycore.v1.WalletLimit
-	(*SetWalletDefaultsRequest)(nil),           // 19: paycore.v1.SetWalletDefaultsRequest
-	(*GetWalletDefaultsRequest)(nil),           // 20: paycore.v1.GetWalletDefaultsRequest
-	(*WalletDefaults)(nil),                     // 21: paycore.v1.WalletDefaults
-	(*Money)(nil),                              // 22: paycore.v1.Money
-	(*InstalmentTerms)(nil),                    // 23: paycore.v1.InstalmentTerms
-	(*DirectedShare)(nil),                      // 24: paycore.v1.DirectedShare
+	(*AuthorizedShare)(nil),                    // 6: paycore.v1.AuthorizedShare
+	(*CreateAuthorizationRequest)(nil),         // 7: paycore.v1.CreateAuthorizationRequest
+	(*Authorization)(nil),                      // 8: paycore.v1.Authorization
+	(*CreateStandingAuthorizationRequest)(nil), // 9: paycore.v1.CreateStandingAuthorizationRequest
+	(*StandingAuthorization)(nil),              // 10: paycore.v1.StandingAuthorization
+	(*RevokeAuthorizationRequest)(nil),         // 11: paycore.v1.RevokeAuthorizationRequest
+	(*CreateDeviceKeyRequest)(nil),             // 12: paycore.v1.CreateDeviceKeyRequest
+	(*DeviceKey)(nil),                          // 13: paycore.v1.DeviceKey
+	(*RevokeDeviceKeyRequest)(nil),             // 14: paycore.v1.RevokeDeviceKeyRequest
+	(*EnableVerificationMethodRequest)(nil),    // 15: paycore.v1.EnableVerificationMethodRequest
+	(*DisableVerificationMethodRequest)(nil),   // 16: paycore.v1.DisableVerificationMethodRequest
+	(*GetProtectionRequest)(nil),               // 17: paycore.v1.GetProtectionRequest
+	(*Protection)(nil),                         // 18: paycore.v1.Protection
+	(*WalletLimit)(nil),                        // 19: paycore.v1.WalletLimit
+	(*SetWalletDefaultsRequest)(nil),           // 20: paycore.v1.SetWalletDefaultsRequest
+	(*GetWalletDefaultsRequest)(nil),           // 21: paycore.v1.GetWalletDefaultsRequest
+	(*WalletDefaults)(nil),                     // 22: paycore.v1.WalletDefaults
+	(*Money)(nil),                              // 23: paycore.v1.Money
+	(*InstalmentTerms)(nil),                    // 24: paycore.v1.InstalmentTerms
 	(*durationpb.Duration)(nil),                // 25: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil),              // 26: google.protobuf.Timestamp
 	(*Posted)(nil),                             // 27: paycore.v1.Posted
 }
 var file_paycore_v1_wallets_proto_depIdxs = []int32{
-	22, // 0: paycore.v1.AuthorizedPayment.amount:type_name -> paycore.v1.Money
+	23, // 0: paycore.v1.AuthorizedPayment.amount:type_name -> paycore.v1.Money
 	1,  // 1: paycore.v1.AuthorizedPayment.kind:type_name -> paycore.v1.AuthorizedKind
-	23, // 2: paycore.v1.AuthorizedPayment.instalments:type_name -> paycore.v1.InstalmentTerms
-	24, // 3: paycore.v1.AuthorizedPayment.receivers:type_name -> paycore.v1.DirectedShare
-	5,  // 4: paycore.v1.CreateAuthorizationRequest.payments:type_name -> paycore.v1.AuthorizedPayment
-	0,  // 5: paycore.v1.CreateAuthorizationRequest.method:type_name -> paycore.v1.VerificationMethod
-	25, // 6: paycore.v1.CreateAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
-	5,  // 7: paycore.v1.Authorization.payments:type_name -> paycore.v1.AuthorizedPayment
-	0,  // 8: paycore.v1.Authorization.method:type_name -> paycore.v1.VerificationMethod
-	26, // 9: paycore.v1.Authorization.expire_time:type_name -> google.protobuf.Timestamp
-	2,  // 10: paycore.v1.CreateStandingAuthorizationRequest.scope:type_name -> paycore.v1.StandingScope
-	22, // 11: paycore.v1.CreateStandingAuthorizationRequest.payment_max:type_name -> paycore.v1.Money
-	22, // 12: paycore.v1.CreateStandingAuthorizationRequest.day_max:type_name -> paycore.v1.Money
-	25, // 13: paycore.v1.CreateStandingAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
-	2,  // 14: paycore.v1.StandingAuthorization.scope:type_name -> paycore.v1.StandingScope
-	22, // 15: paycore.v1.StandingAuthorization.payment_max:type_name -> paycore.v1.Money
-	22, // 16: paycore.v1.StandingAuthorization.day_max:type_name -> paycore.v1.Money
-	22, // 17: paycore.v1.StandingAuthorization.day_left:type_name -> paycore.v1.Money
-	26, // 18: paycore.v1.StandingAuthorization.expire_time:type_name -> google.protobuf.Timestamp
-	26, // 19: paycore.v1.DeviceKey.create_time:type_name -> google.protobuf.Timestamp
-	0,  // 20: paycore.v1.EnableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
-	0,  // 21: paycore.v1.DisableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
-	7,  // 22: paycore.v1.Protection.authorizations:type_name -> paycore.v1.Authorization
-	9,  // 23: paycore.v1.Protection.standing_authorizations:type_name -> paycore.v1.StandingAuthorization
-	18, // 24: paycore.v1.Protection.limits:type_name -> paycore.v1.WalletLimit
-	12, // 25: paycore.v1.Protection.device_keys:type_name -> paycore.v1.DeviceKey
-	0,  // 26: paycore.v1.Protection.enabled_methods:type_name -> paycore.v1.VerificationMethod
-	22, // 27: paycore.v1.WalletLimit.max:type_name -> paycore.v1.Money
-	22, // 28: paycore.v1.WalletLimit.used:type_name -> paycore.v1.Money
-	22, // 29: paycore.v1.WalletLimit.left:type_name -> paycore.v1.Money
-	3,  // 30: paycore.v1.Wallets.ProtectWallet:input_type -> paycore.v1.ProtectWalletRequest
-	4,  // 31: paycore.v1.Wallets.UnprotectWallet:input_type -> paycore.v1.UnprotectWalletRequest
-	6,  // 32: paycore.v1.Wallets.CreateAuthorization:input_type -> paycore.v1.CreateAuthorizationRequest
-	8,  // 33: paycore.v1.Wallets.CreateStandingAuthorization:input_type -> paycore.v1.CreateStandingAuthorizationRequest
-	10, // 34: paycore.v1.Wallets.RevokeAuthorization:input_type -> paycore.v1.RevokeAuthorizationRequest
-	11, // 35: paycore.v1.Wallets.CreateDeviceKey:input_type -> paycore.v1.CreateDeviceKeyRequest
-	13, // 36: paycore.v1.Wallets.RevokeDeviceKey:input_type -> paycore.v1.RevokeDeviceKeyRequest
-	14, // 37: paycore.v1.Wallets.EnableVerificationMethod:input_type -> paycore.v1.EnableVerificationMethodRequest
-	15, // 38: paycore.v1.Wallets.DisableVerificationMethod:input_type -> paycore.v1.DisableVerificationMethodRequest
-	16, // 39: paycore.v1.Wallets.GetProtection:input_type -> paycore.v1.GetProtectionRequest
-	19, // 40: paycore.v1.Wallets.SetWalletDefaults:input_type -> paycore.v1.SetWalletDefaultsRequest
-	20, // 41: paycore.v1.Wallets.GetWalletDefaults:input_type -> paycore.v1.GetWalletDefaultsRequest
-	27, // 42: paycore.v1.Wallets.ProtectWallet:output_type -> paycore.v1.Posted
-	27, // 43: paycore.v1.Wallets.UnprotectWallet:output_type -> paycore.v1.Posted
-	7,  // 44: paycore.v1.Wallets.CreateAuthorization:output_type -> paycore.v1.Authorization
-	9,  // 45: paycore.v1.Wallets.CreateStandingAuthorization:output_type -> paycore.v1.StandingAuthorization
-	27, // 46: paycore.v1.Wallets.RevokeAuthorization:output_type -> paycore.v1.Posted
-	12, // 47: paycore.v1.Wallets.CreateDeviceKey:output_type -> paycore.v1.DeviceKey
-	27, // 48: paycore.v1.Wallets.RevokeDeviceKey:output_type -> paycore.v1.Posted
-	27, // 49: paycore.v1.Wallets.EnableVerificationMethod:output_type -> paycore.v1.Posted
-	27, // 50: paycore.v1.Wallets.DisableVerificationMethod:output_type -> paycore.v1.Posted
-	17, // 51: paycore.v1.Wallets.GetProtection:output_type -> paycore.v1.Protection
-	27, // 52: paycore.v1.Wallets.SetWalletDefaults:output_type -> paycore.v1.Posted
-	21, // 53: paycore.v1.Wallets.GetWalletDefaults:output_type -> paycore.v1.WalletDefaults
-	42, // [42:54] is the sub-list for method output_type
-	30, // [30:42] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	24, // 2: paycore.v1.AuthorizedPayment.instalments:type_name -> paycore.v1.InstalmentTerms
+	6,  // 3: paycore.v1.AuthorizedPayment.receivers:type_name -> paycore.v1.AuthorizedShare
+	23, // 4: paycore.v1.AuthorizedShare.amount:type_name -> paycore.v1.Money
+	5,  // 5: paycore.v1.CreateAuthorizationRequest.payments:type_name -> paycore.v1.AuthorizedPayment
+	0,  // 6: paycore.v1.CreateAuthorizationRequest.method:type_name -> paycore.v1.VerificationMethod
+	25, // 7: paycore.v1.CreateAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
+	5,  // 8: paycore.v1.Authorization.payments:type_name -> paycore.v1.AuthorizedPayment
+	0,  // 9: paycore.v1.Authorization.method:type_name -> paycore.v1.VerificationMethod
+	26, // 10: paycore.v1.Authorization.expire_time:type_name -> google.protobuf.Timestamp
+	2,  // 11: paycore.v1.CreateStandingAuthorizationRequest.scope:type_name -> paycore.v1.StandingScope
+	23, // 12: paycore.v1.CreateStandingAuthorizationRequest.payment_max:type_name -> paycore.v1.Money
+	23, // 13: paycore.v1.CreateStandingAuthorizationRequest.day_max:type_name -> paycore.v1.Money
+	25, // 14: paycore.v1.CreateStandingAuthorizationRequest.ttl:type_name -> google.protobuf.Duration
+	2,  // 15: paycore.v1.StandingAuthorization.scope:type_name -> paycore.v1.StandingScope
+	23, // 16: paycore.v1.StandingAuthorization.payment_max:type_name -> paycore.v1.Money
+	23, // 17: paycore.v1.StandingAuthorization.day_max:type_name -> paycore.v1.Money
+	23, // 18: paycore.v1.StandingAuthorization.day_left:type_name -> paycore.v1.Money
+	26, // 19: paycore.v1.StandingAuthorization.expire_time:type_name -> google.protobuf.Timestamp
+	26, // 20: paycore.v1.DeviceKey.create_time:type_name -> google.protobuf.Timestamp
+	0,  // 21: paycore.v1.EnableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
+	0,  // 22: paycore.v1.DisableVerificationMethodRequest.method:type_name -> paycore.v1.VerificationMethod
+	8,  // 23: paycore.v1.Protection.authorizations:type_name -> paycore.v1.Authorization
+	10, // 24: paycore.v1.Protection.standing_authorizations:type_name -> paycore.v1.StandingAuthorization
+	19, // 25: paycore.v1.Protection.limits:type_name -> paycore.v1.WalletLimit
+	13, // 26: paycore.v1.Protection.device_keys:type_name -> paycore.v1.DeviceKey
+	0,  // 27: paycore.v1.Protection.enabled_methods:type_name -> paycore.v1.VerificationMethod
+	23, // 28: paycore.v1.WalletLimit.max:type_name -> paycore.v1.Money
+	23, // 29: paycore.v1.WalletLimit.used:type_name -> paycore.v1.Money
+	23, // 30: paycore.v1.WalletLimit.left:type_name -> paycore.v1.Money
+	3,  // 31: paycore.v1.Wallets.ProtectWallet:input_type -> paycore.v1.ProtectWalletRequest
+	4,  // 32: paycore.v1.Wallets.UnprotectWallet:input_type -> paycore.v1.UnprotectWalletRequest
+	7,  // 33: paycore.v1.Wallets.CreateAuthorization:input_type -> paycore.v1.CreateAuthorizationRequest
+	9,  // 34: paycore.v1.Wallets.CreateStandingAuthorization:input_type -> paycore.v1.CreateStandingAuthorizationRequest
+	11, // 35: paycore.v1.Wallets.RevokeAuthorization:input_type -> paycore.v1.RevokeAuthorizationRequest
+	12, // 36: paycore.v1.Wallets.CreateDeviceKey:input_type -> paycore.v1.CreateDeviceKeyRequest
+	14, // 37: paycore.v1.Wallets.RevokeDeviceKey:input_type -> paycore.v1.RevokeDeviceKeyRequest
+	15, // 38: paycore.v1.Wallets.EnableVerificationMethod:input_type -> paycore.v1.EnableVerificationMethodRequest
+	16, // 39: paycore.v1.Wallets.DisableVerificationMethod:input_type -> paycore.v1.DisableVerificationMethodRequest
+	17, // 40: paycore.v1.Wallets.GetProtection:input_type -> paycore.v1.GetProtectionRequest
+	20, // 41: paycore.v1.Wallets.SetWalletDefaults:input_type -> paycore.v1.SetWalletDefaultsRequest
+	21, // 42: paycore.v1.Wallets.GetWalletDefaults:input_type -> paycore.v1.GetWalletDefaultsRequest
+	27, // 43: paycore.v1.Wallets.ProtectWallet:output_type -> paycore.v1.Posted
+	27, // 44: paycore.v1.Wallets.UnprotectWallet:output_type -> paycore.v1.Posted
+	8,  // 45: paycore.v1.Wallets.CreateAuthorization:output_type -> paycore.v1.Authorization
+	10, // 46: paycore.v1.Wallets.CreateStandingAuthorization:output_type -> paycore.v1.StandingAuthorization
+	27, // 47: paycore.v1.Wallets.RevokeAuthorization:output_type -> paycore.v1.Posted
+	13, // 48: paycore.v1.Wallets.CreateDeviceKey:output_type -> paycore.v1.DeviceKey
+	27, // 49: paycore.v1.Wallets.RevokeDeviceKey:output_type -> paycore.v1.Posted
+	27, // 50: paycore.v1.Wallets.EnableVerificationMethod:output_type -> paycore.v1.Posted
+	27, // 51: paycore.v1.Wallets.DisableVerificationMethod:output_type -> paycore.v1.Posted
+	18, // 52: paycore.v1.Wallets.GetProtection:output_type -> paycore.v1.Protection
+	27, // 53: paycore.v1.Wallets.SetWalletDefaults:output_type -> paycore.v1.Posted
+	22, // 54: paycore.v1.Wallets.GetWalletDefaults:output_type -> paycore.v1.WalletDefaults
+	43, // [43:55] is the sub-list for method output_type
+	31, // [31:43] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_wallets_proto_init() }
@@ -1905,19 +1964,18 @@ func file_paycore_v1_wallets_proto_init() {
 	if File_paycore_v1_wallets_proto != nil {
 		return
 	}
-	file_paycore_v1_envelopes_proto_init()
 	file_paycore_v1_instalments_proto_init()
 	file_paycore_v1_money_proto_init()
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_resources_proto_init()
-	file_paycore_v1_wallets_proto_msgTypes[16].OneofWrappers = []any{}
+	file_paycore_v1_wallets_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_wallets_proto_rawDesc), len(file_paycore_v1_wallets_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

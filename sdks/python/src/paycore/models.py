@@ -1373,15 +1373,6 @@ class DeviceKey(TypedDict):
     """Whether this is the result of an earlier request with the same key. It may have been removed since."""
 
 
-class DirectedShareObject(TypedDict):
-    """One receiver's share of a directed envelope."""
-
-    account: str
-    """The receiver: `accounts/acc_…`."""
-    units_minor: int
-    """The amount: 1 to 20,000 minor units of the envelope's currency."""
-
-
 class DirectoryNode(TypedDict):
     """A node, as it reported itself."""
 
@@ -4573,33 +4564,22 @@ class AuthorizeService(TypedDict):
     """How long it is valid, up to 3,660 days. Default: 365 days."""
 
 
-class AuthorizedPaymentObject(TypedDict):
-    """One payment of an authorization."""
+class AuthorizedShare(TypedDict):
+    """One receiver's share of an authorized envelope."""
 
+    account: str
+    """The receiver: `accounts/acc_…`."""
+    amount: Money
+    """The share, in the payment's currency."""
+
+
+class AuthorizedShareObject(TypedDict):
+    """One receiver's share of an authorized envelope."""
+
+    account: str
+    """The receiver: `accounts/acc_…`."""
     amount: Balance
-    """The exact amount, without fees."""
-    credit_line: NotRequired[str]
-    """The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`."""
-    instalments: NotRequired[InstalmentTermsObject]
-    """With a line: the exact instalments. Without them it covers only a payment that has none."""
-    kind: AuthorizedKind
-    """Defaults to a payment."""
-    order_key: NotRequired[str]
-    """
-    The idempotency key of the call that will create the order. Required for an offer, an envelope, a merchant's
-    printed code and a card that is not bound, and not allowed otherwise.
-    """
-    payee: str
-    """
-    An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
-    For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
-    If the payment creates an order, responses name that order.
-    """
-    receivers: NotRequired[list[DirectedShareObject]]
-    """
-    For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
-    Responses omit them.
-    """
+    """The share, in the payment's currency."""
 
 
 class Autopay(TypedDict):
@@ -6210,7 +6190,10 @@ class Payroll(TypedDict):
     """Pays many wallets from one account."""
 
     allow_repeats: NotRequired[bool]
-    """Pay a new id although the batch has sent its account the same amount under an id that this call lacks."""
+    """
+    Pay a new id although the batch has sent its account the same amount under an id that this call lacks.
+    Also pay rows that look like those of another batch.
+    """
     amount: Money
     """The control total. Must equal the sum of the rows in this request."""
     batch: str
@@ -6797,21 +6780,6 @@ class AuditResponse(TypedDict):
     """Totals by currency."""
 
 
-class Authorization(TypedDict):
-    """An authorization that is bound to its payments."""
-
-    expire_time: NotRequired[str]
-    """When it expires, in log time."""
-    method: VerificationMethod
-    """How the payer was verified."""
-    name: str
-    """`accounts/acc_…/authorizations/auth_…`."""
-    payments: list[AuthorizedPaymentObject]
-    """Its payments. `GetProtection` leaves out those that were made."""
-    replayed: NotRequired[bool]
-    """Whether this is the result of an earlier request with the same key. It may have been used since."""
-
-
 class AuthorizedPayment(TypedDict):
     """One payment of an authorization."""
 
@@ -6834,7 +6802,36 @@ class AuthorizedPayment(TypedDict):
     For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
     If the payment creates an order, responses name that order.
     """
-    receivers: NotRequired[list[DirectedShare]]
+    receivers: NotRequired[list[AuthorizedShare]]
+    """
+    For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
+    Responses omit them.
+    """
+
+
+class AuthorizedPaymentObject(TypedDict):
+    """One payment of an authorization."""
+
+    amount: Balance
+    """The exact amount, without fees."""
+    credit_line: NotRequired[str]
+    """The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`."""
+    instalments: NotRequired[InstalmentTermsObject]
+    """With a line: the exact instalments. Without them it covers only a payment that has none."""
+    kind: AuthorizedKind
+    """Defaults to a payment."""
+    order_key: NotRequired[str]
+    """
+    The idempotency key of the call that will create the order. Required for an offer, an envelope, a merchant's
+    printed code and a card that is not bound, and not allowed otherwise.
+    """
+    payee: str
+    """
+    An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+    For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
+    If the payment creates an order, responses name that order.
+    """
+    receivers: NotRequired[list[AuthorizedShareObject]]
     """
     For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
     Responses omit them.
@@ -7159,23 +7156,6 @@ class ListTransfersResponse(TypedDict):
     """The token for the next page. Empty on the last page. An empty value is `null`."""
 
 
-class Protection(TypedDict):
-    """An account's authorizations and limits."""
-
-    authorizations: list[Authorization]
-    """The bound authorizations that can still be used, the oldest first."""
-    device_keys: NotRequired[list[DeviceKey]]
-    """The device keys, the oldest first."""
-    enabled_methods: NotRequired[list[VerificationMethod]]
-    """The methods that the tenant may attest in place of the password."""
-    is_protected: bool
-    """Whether it is a protected wallet."""
-    limits: list[WalletLimit]
-    """The limits that apply."""
-    standing_authorizations: list[StandingAuthorization]
-    """The standing authorizations, including scheduled repayments."""
-
-
 class ReadResult2(TypedDict):
     """The answer to `get_account`."""
 
@@ -7337,35 +7317,6 @@ class Score(TypedDict):
     """Its zone."""
 
 
-class SecurityStatus(TypedDict):
-    """The security status of an account, protected or not."""
-
-    account: str
-    """The account: `accounts/acc_…`."""
-    card_verification: NotRequired[CardVerification]
-    """The card that waits for its one-time code, if there is one."""
-    cards: list[Card]
-    """The bound cards, oldest first."""
-    credit_autopays: list[CreditAutopayStatus]
-    """The credit lines whose bills are collected automatically."""
-    currency_code: str
-    """Its currency."""
-    freezes: list[Freeze]
-    """The active freezes."""
-    funding_order: list[str]
-    """The sources from which those services collect, as in `FundingOrder`."""
-    has_more_service_authorizations: NotRequired[bool]
-    """Whether the account has too many service authorizations to search here. `ListServiceAuthorizations` has them all."""
-    password: PasswordStatus
-    """The payment password."""
-    protection: Protection
-    """The limits with what is left of them, and the authorizations."""
-    risk_decisions: list[RiskDecision]
-    """The last 20 risk decisions, newest first. Those made at feature level 1 are not included."""
-    service_authorizations: list[ServiceAuthorization]
-    """The services that are authorized, or have open orders to collect."""
-
-
 class Statements(TypedDict):
     """
     The newest page of several statements. Each page is consistent, but together they are not a snapshot and may show
@@ -7377,6 +7328,21 @@ class Statements(TypedDict):
     One entry per account, in the order of `parents`. If the tenant's rate limit is reached, the list is cut short, to
     no fewer than one entry. Request the remaining accounts again.
     """
+
+
+class Authorization(TypedDict):
+    """An authorization that is bound to its payments."""
+
+    expire_time: NotRequired[str]
+    """When it expires, in log time."""
+    method: VerificationMethod
+    """How the payer was verified."""
+    name: str
+    """`accounts/acc_…/authorizations/auth_…`."""
+    payments: list[AuthorizedPaymentObject]
+    """Its payments. `GetProtection` leaves out those that were made."""
+    replayed: NotRequired[bool]
+    """Whether this is the result of an earlier request with the same key. It may have been used since."""
 
 
 class Batch(TypedDict):
@@ -7538,6 +7504,52 @@ class Posted(TypedDict):
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     transfer: str
     """The request's position in the log, which is also the transfer's name if it moved money: `transfers/tr_…`."""
+
+
+class Protection(TypedDict):
+    """An account's authorizations and limits."""
+
+    authorizations: list[Authorization]
+    """The bound authorizations that can still be used, the oldest first."""
+    device_keys: NotRequired[list[DeviceKey]]
+    """The device keys, the oldest first."""
+    enabled_methods: NotRequired[list[VerificationMethod]]
+    """The methods that the tenant may attest in place of the password."""
+    is_protected: bool
+    """Whether it is a protected wallet."""
+    limits: list[WalletLimit]
+    """The limits that apply."""
+    standing_authorizations: list[StandingAuthorization]
+    """The standing authorizations, including scheduled repayments."""
+
+
+class SecurityStatus(TypedDict):
+    """The security status of an account, protected or not."""
+
+    account: str
+    """The account: `accounts/acc_…`."""
+    card_verification: NotRequired[CardVerification]
+    """The card that waits for its one-time code, if there is one."""
+    cards: list[Card]
+    """The bound cards, oldest first."""
+    credit_autopays: list[CreditAutopayStatus]
+    """The credit lines whose bills are collected automatically."""
+    currency_code: str
+    """Its currency."""
+    freezes: list[Freeze]
+    """The active freezes."""
+    funding_order: list[str]
+    """The sources from which those services collect, as in `FundingOrder`."""
+    has_more_service_authorizations: NotRequired[bool]
+    """Whether the account has too many service authorizations to search here. `ListServiceAuthorizations` has them all."""
+    password: PasswordStatus
+    """The payment password."""
+    protection: Protection
+    """The limits with what is left of them, and the authorizations."""
+    risk_decisions: list[RiskDecision]
+    """The last 20 risk decisions, newest first. Those made at feature level 1 are not included."""
+    service_authorizations: list[ServiceAuthorization]
+    """The services that are authorized, or have open orders to collect."""
 
 
 class Outcome1(TypedDict):

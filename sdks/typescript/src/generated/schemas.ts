@@ -379,7 +379,7 @@ export interface Schemas {
      * For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
      *   Responses omit them.
      */
-    receivers?: Schemas["DirectedShare"][];
+    receivers?: Schemas["AuthorizedShare"][];
   };
   /** One payment of an authorization. */
   AuthorizedPaymentObject: {
@@ -406,7 +406,21 @@ export interface Schemas {
      * For a directed envelope: its exact receivers and amounts. Without them it covers only an envelope that anybody can claim.
      *   Responses omit them.
      */
-    receivers?: Schemas["DirectedShareObject"][];
+    receivers?: Schemas["AuthorizedShareObject"][];
+  };
+  /** One receiver's share of an authorized envelope. */
+  AuthorizedShare: {
+    /** The receiver: `accounts/acc_…`. */
+    account: string;
+    /** The share, in the payment's currency. */
+    amount: Schemas["Money"];
+  };
+  /** One receiver's share of an authorized envelope. */
+  AuthorizedShareObject: {
+    /** The receiver: `accounts/acc_…`. */
+    account: string;
+    /** The share, in the payment's currency. */
+    amount: Schemas["Balance"];
   };
   /** A card's autopay settings and status. */
   Autopay: {
@@ -2195,13 +2209,6 @@ export interface Schemas {
     amount?: Schemas["Money"];
     /** The amount: 1 to 20,000 minor units of the envelope's currency. */
     units_minor?: bigint;
-  };
-  /** One receiver's share of a directed envelope. */
-  DirectedShareObject: {
-    /** The receiver: `accounts/acc_…`. */
-    account: string;
-    /** The amount: 1 to 20,000 minor units of the envelope's currency. */
-    units_minor: bigint;
   };
   /** A node, as it reported itself. */
   DirectoryNode: {
@@ -4159,7 +4166,10 @@ export interface Schemas {
   };
   /** Pays many wallets from one account. */
   Payroll: {
-    /** Pay a new id although the batch has sent its account the same amount under an id that this call lacks. */
+    /**
+     * Pay a new id although the batch has sent its account the same amount under an id that this call lacks.
+     *   Also pay rows that look like those of another batch.
+     */
     allow_repeats?: boolean;
     /** The control total. Must equal the sum of the rows in this request. */
     amount: Schemas["Money"];
