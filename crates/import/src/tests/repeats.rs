@@ -54,7 +54,7 @@ async fn every_payer_is_compared_with_its_payments_from_before_the_namespace() {
         payee = { account = "{to}", existing = true }
     "#;
     let row = |n: usize| {
-        let amount = if n == 70 { "5.00" } else { "0.01" };
+        let amount = if n == 70 { "5.00" } else { "4.00" };
         format!("{},{},{amount}\n", super::payer(n), super::shop("s1"))
     };
     let file = format!("from,to,amount\n{}", (1..=70).map(row).collect::<String>());
