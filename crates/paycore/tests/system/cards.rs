@@ -215,8 +215,8 @@ fn confirm(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
 
 /// Runs a command with `line` on its standard input.
 fn typed(cluster: &Cluster, words: &str, line: &str) {
-    let mut command = cluster.process();
-    command.args(words.split_whitespace()).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut command = cluster.command(words);
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut typed = command.stderr(Stdio::piped()).spawn().unwrap();
     writeln!(typed.stdin.take().unwrap(), "{line}").unwrap();
     let typed = typed.wait_with_output().unwrap();

@@ -75,7 +75,12 @@ fn racing_refunds_and_shares_take_no_more_than_was_paid() {
     let bank = Bank::open(&cluster.endpoint);
     let charges = prepare(&bank);
 
-    let told = race(&mut cluster, &bank, async |number| {
+    // The refunds may win every race for a charge, and the end of this test returns a share.
+    let send = |request| bank.runtime.block_on(bank.client.send_charge(&request));
+    for charge in charges.iter().take(SHARDS.into()) {
+        send(ChargeRequest::share(*charge, &[(account(PARTNER), money(1).amount)])).unwrap();
+    }
+    let mut told = race(&mut cluster, &bank, async |number| {
         let ((place, amount), is_refund) = (racer(number), !number.is_multiple_of(3));
         let request = if is_refund {
             ChargeRequest::refund(charges[place], amount)
@@ -90,10 +95,10 @@ fn racing_refunds_and_shares_take_no_more_than_was_paid() {
             }
         }
     });
+    told.extend((0..SHARDS.into()).map(|place| (place, false, 1)));
     judge(&bank, &charges, &told);
 
     // On every shard, a returned share is treated as a share and not as a payment.
-    let send = |request| bank.runtime.block_on(bank.client.send_charge(&request));
     for charge in charges.into_iter().take(SHARDS.into()) {
         let paid = send(ChargeRequest::pay(charge, account(PARTNER), money(1)));
         assert!(matches!(paid, Err(Error::Rejected { .. })), "{paid:?}");
