@@ -72,8 +72,8 @@ fn commands_follow_an_alias_that_was_moved_or_deleted_elsewhere() {
 fn a_command_pays_once_under_its_key_after_the_payers_alias_has_moved() {
     let home = Workspace::with_wages();
     home.json("account open --currency CNY --opening 100 --alias acc_new");
-    let [transfer, pay] = [transfer("acc_a"), "pay acc_firm acc_b 2 --currency CNY".to_owned()]
-        .map(|words| format!("{words} --idempotency-key invoice"));
+    let transfer = format!("{} --idempotency-key invoice-1", transfer("acc_a"));
+    let pay = "pay acc_firm acc_b 2 --currency CNY --idempotency-key invoice-2".to_owned();
     home.json(&transfer);
     home.json(&pay);
     let payer = home.id("acc_firm");
