@@ -46,7 +46,7 @@ fn a_notification_is_retried_until_accepted_and_never_sent_to_a_blocked_address(
     assert_eq!(targets, ["/notify"; 4]);
 
     site.listener = None;
-    site.cluster.json(&format!("webhook set acc_rival {url}"));
+    site.cluster.json(&format!("webhook set acc_rival {url} --clear-header"));
     let endpoint = &site.cluster.endpoint;
     let (_, error) = site.cluster.refused(&format!("wechatpay wechatpay.toml -e {endpoint}"));
     assert!(error.contains("has another webhook endpoint"), "{error}");
