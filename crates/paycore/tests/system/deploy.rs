@@ -433,6 +433,7 @@ fn alerts_and_dashboards_name_existing_series() {
     for file in [
         "prometheus/alerts.yaml",
         "prometheus/alerts_test.yaml",
+        "prometheus/alerts_days_test.yaml",
         "grafana/cluster.json",
         "grafana/ledger.json",
     ] {
@@ -445,7 +446,7 @@ fn alerts_and_dashboards_name_existing_series() {
         groups[0]["rules"][0]["alert"], "PaycoreLedgerImbalance",
         "the most severe comes first"
     );
-    let tests = text("prometheus/alerts_test.yaml");
+    let tests = text("prometheus/alerts_test.yaml") + &text("prometheus/alerts_days_test.yaml");
     for rule in groups.iter().flat_map(|group| group["rules"].as_array().unwrap()) {
         let Some(name) = rule["alert"].as_str() else { continue };
         assert!(rule["labels"]["severity"].is_string(), "{name}");
@@ -464,9 +465,10 @@ fn prometheus_accepts_the_alerts_and_the_dashboard_queries() {
     let alerts = deploy("prometheus/alerts.yaml");
     let (ok, said) = run("promtool", &["check", "rules", alerts.to_str().unwrap()]);
     assert!(ok, "{said}");
-    let tests = deploy("prometheus/alerts_test.yaml");
-    let (ok, said) = run("promtool", &["test", "rules", tests.to_str().unwrap()]);
-    assert!(ok, "{said}");
+    for tests in ["prometheus/alerts_test.yaml", "prometheus/alerts_days_test.yaml"].map(deploy) {
+        let (ok, said) = run("promtool", &["test", "rules", tests.to_str().unwrap()]);
+        assert!(ok, "{said}");
+    }
 
     // promtool cannot read dashboards, so turn each query into a recording rule.
     let mut rules = Vec::new();
