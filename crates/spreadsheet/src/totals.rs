@@ -148,8 +148,9 @@ impl Largest {
         }
         // A total goes stale when rows are added, edited or removed. Of three rows, one often exceeds the others by chance.
         let margin = others.checked_div(Decimal::TEN)?;
+        let is_last_sum = self.row == self.last_row && self.value <= others.saturating_add(margin);
         let is_near = self.value >= others.saturating_sub(margin)
-            && (self.rows > 3 || is_sparse || self.value <= others.saturating_add(margin));
+            && (self.rows > 3 || is_sparse || is_last_sum);
         is_near.then_some((
             self.row,
             "the row may be a total: it is about the sum of the others, or more",

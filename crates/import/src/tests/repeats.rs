@@ -59,5 +59,5 @@ async fn every_payer_is_compared_with_its_payments_from_before_the_namespace() {
     };
     let file = format!("from,to,amount\n{}", (1..=70).map(row).collect::<String>());
     let why = Fixture::with(map, file.as_bytes()).import(&bank).await.unwrap_err();
-    assert!(why.message().contains("from row 71 on, could be paid twice"), "{}", why.message());
+    assert!(why.message().contains("row 71 could be paid twice"), "{}", why.message());
 }
