@@ -44,7 +44,7 @@ const (
 	CodeNotReversible = "NOT_REVERSIBLE"
 	// Make a new transfer instead. A transfer can be reversed for 400 days.
 	CodeTransferTooOld = "TRANSFER_TOO_OLD"
-	// Use a new key for a new request. This idempotency key was already used with different fields.
+	// Another request has this key, and may have paid. Find that out before you use a new key.
 	CodeKeyReused = "KEY_REUSED"
 	// An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7 from a correct clock. After a restore, a request that names a card may need such a key even if it is new.
 	CodeKeyTooOld = "KEY_TOO_OLD"

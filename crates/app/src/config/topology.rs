@@ -132,7 +132,7 @@ pub struct NodeSpec {
     pub id: u64,
     /// Address that other nodes and gateways connect to, as `host:port`.
     pub grpc: String,
-    /// Address for `/livez`, `/readyz` and `/metrics`, as `host:port`; disabled if unset. Whoever reaches it can read the
+    /// Address for `/livez`, `/readyz` and `/metrics`, as `host:port`; disabled if unset. Any caller can read the
     /// metrics, without TLS or authentication.
     #[serde(default)]
     pub admin: Option<String>,

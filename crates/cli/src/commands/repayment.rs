@@ -53,8 +53,8 @@ enum Command {
 /// repaid or the money is returned, and then the command exits with 3.
 ///
 /// --full and --minimum fetch the card's bill first. A retry with the same --idempotency-key shows the original
-/// repayment, even if the bill has changed. A new key repays what the bank currently reports as due, which may not
-/// reflect a repayment in progress.
+/// repayment, even if the bill has changed. A new key repays what the bank currently reports as due, and is refused
+/// while another repayment of the card is under way.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment send acc_lin sim/tok_lin 600.00 --currency CNY"

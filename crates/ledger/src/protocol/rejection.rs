@@ -125,7 +125,7 @@ generate::rejections! {
         TransferTooOld,
         #[code("KEY_REUSED", 20, KEY_CONFLICT)]
         #[error("the key was used for another request")]
-        #[action("Use a new key for a new request. This idempotency key was already used with different fields.")]
+        #[action("Another request has this key, and may have paid. Find that out before you use a new key.")]
         KeyReused,
         #[code("KEY_TOO_OLD", 21, PRECONDITION)]
         #[error("an earlier use of the key may have been forgotten, since it is not a UUIDv7 from after {} ms", .cut_off.0)]

@@ -220,7 +220,7 @@ class ErrorCode(StrEnum):
     KEY_FROM_FUTURE = "KEY_FROM_FUTURE"
     """The cluster clock is behind, as after more than seven days of downtime, so the request would be dated in the past. Retry later with the same key. Operators: if the machines' clocks are right, run `paycore cluster accept-clock`. Otherwise repair them."""
     KEY_REUSED = "KEY_REUSED"
-    """Use a new key for a new request. This idempotency key was already used with different fields."""
+    """Another request has this key, and may have paid. Find that out before you use a new key."""
     KEY_TOO_OLD = "KEY_TOO_OLD"
     """An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7 from a correct clock. After a restore, a request that names a card may need such a key even if it is new."""
     LEGS_TOO_FAR = "LEGS_TOO_FAR"

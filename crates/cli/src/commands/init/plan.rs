@@ -214,7 +214,7 @@ impl Plan {
             }
         };
         format!(
-            r#"# The same file is on every host. An `admin` port shows the metrics to whoever reaches it.
+            r#"# The same file is on every host. An `admin` port shows the metrics to any caller.
 name = {name}
 # Fixed for the life of the cluster. It is the most groups that the cluster can have.
 shards = {shards}
