@@ -103,7 +103,7 @@ impl Payee {
         }
     }
 
-    /// The same payee, whoever receives its shares.
+    /// The same payee, with any receivers of its shares.
     #[must_use]
     pub fn without_receivers(self) -> Self {
         if let Self::DirectedEnvelope(id, _) = self { Self::Account(id.payee()) } else { self }
