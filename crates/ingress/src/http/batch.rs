@@ -322,8 +322,10 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
             return Err(halt);
         }
         let message = message?;
-        if let Some(transaction) = message.transaction() {
-            transactions.push((place, transaction.clone()));
+        if message.transaction().is_some() {
+            // The writer resolves it, and replaces this refusal.
+            transactions.extend(message.command.map(|transaction| (place, transaction)));
+            return Err(Halt::Refused(Refusal::InvalidField(Vec::new())));
         }
         call.grant.read(&message).map_err(|refusal| Halt::Refused(violations.bound(refusal)))
     });

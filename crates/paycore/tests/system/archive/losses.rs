@@ -136,37 +136,25 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
 
 #[test]
 fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
-    assert!((0..5).any(|_| restores_from_a_replaced_volume()));
-}
-
-/// `false` if node 3 has no object's last copy. A day's seal can land after its last checkpoint, and still be in the object.
-fn restores_from_a_replaced_volume() -> bool {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
     cluster.settled();
     cluster.json("clock advance 1d");
     let data = cluster.home.path().join("n3");
-    let has_volume = |shard: &str, end: &str| {
-        let files = data.join(shard).read_dir().unwrap().flatten();
-        let mut names = files.map(|it| it.file_name().into_string().unwrap());
-        names.any(|it| it.starts_with("vol-") && it.split('-').nth(2).unwrap().ends_with(end))
+    let has_volume = |shard: &str| {
+        let mut files = data.join(shard).read_dir().unwrap().flatten();
+        files.any(|it| it.file_name().to_string_lossy().starts_with("vol-"))
     };
-    let has_both = || has_volume("shard-00", "") && has_volume("shard-01", "");
+    let has_both = || has_volume("shard-00") && has_volume("shard-01");
     until("the period has ended", || has_both().then_some(()));
     checkpoint_eagerly(&mut cluster, 3);
     cluster.stop_node(3);
-    until("the clock advances", || (cluster.run("clock advance 2d").0 == 0).then_some(()));
+    // Only the first period may fall due. The second has the first day's hash, which node 3 may have missed.
+    until("the clock advances", || (cluster.run("clock advance 1d").0 == 0).then_some(()));
     until("two nodes have archived", || {
         [1, 2].map(|id| cluster.has_archived(id)).eq(&[true; 2]).then_some(())
     });
-    let mut lost = objects_in(folder.path());
-    lost.retain(|object| {
-        let (shard, name) = object.split_once('/').unwrap();
-        has_volume(shard, name.split('-').nth(1).unwrap())
-    });
-    if lost.is_empty() {
-        return false;
-    }
+    let lost = objects_in(folder.path());
     // Further checkpoints take from the log what node 3 lacks.
     archive_more(&cluster, &mut history, folder.path());
     archive_more(&cluster, &mut history, folder.path());
@@ -175,7 +163,6 @@ fn restores_from_a_replaced_volume() -> bool {
     }
     cluster.start_node(3);
     until("the archive is whole", || (cluster.run(CHECK).0 == 0).then_some(()));
-    true
 }
 
 #[test]
