@@ -89,6 +89,8 @@ fn three_nodes_work_with_tls() {
 #[test]
 fn a_node_is_turned_away_with_another_nodes_certificate() {
     let mut cluster = Cluster::builder().nodes(3).tls("optional").start();
+    // Creating a group takes every node, so the directory must exist before one is turned away.
+    cluster.introduced();
     cluster.settled();
     let leader = cluster.leader();
     let certs = cluster.home.path().join("certs");
