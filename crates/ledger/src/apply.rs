@@ -37,6 +37,7 @@ use crate::protocol::outcome::Decided;
 /// The state that `begin_step` passes to `end_step`.
 pub(crate) struct OpenStep {
     requests: usize,
+    timer_budget: usize,
     funding: Vec<(Currency, Funding)>,
     filed: BTreeSet<(Time, OrderId)>,
     round: Round,
@@ -97,7 +98,7 @@ impl Ledger {
         );
         self.index = index;
         let orders_digest = self.orders.digest();
-        let wake_budget = self.wake_budget(batch);
+        let (timer_budget, wake_budget) = (self.timer_budget(batch), self.wake_budget(batch));
         let last_step_at = self.now;
         // A new leader may stamp a time before that of an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
@@ -117,6 +118,7 @@ impl Ledger {
         let filed = self.wake_orders(batch, wake_budget, fetched);
         Ok(OpenStep {
             requests: batch.requests().len(),
+            timer_budget,
             funding,
             filed,
             round: self.mailbox.begin_round(),
@@ -132,11 +134,11 @@ impl Ledger {
         positions: usize,
         fetched: &Fetched,
     ) -> Decided {
-        let OpenStep { requests, funding, filed, round, orders_digest } = step;
+        let OpenStep { requests, timer_budget, funding, filed, round, orders_digest } = step;
         self.migrate(requests);
         self.expire_due();
         self.time_out_transactions();
-        let settled = self.settle_due(requests, positions, round, fetched);
+        let settled = self.settle_due(timer_budget, positions, round, fetched);
         let steps = requests.saturating_add(settled.into());
         let settled = settled.saturating_add(self.sleep_orders(steps, &filed));
         self.send_due_heartbeat();

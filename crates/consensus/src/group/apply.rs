@@ -93,7 +93,7 @@ pub(crate) struct Applier {
 impl Applier {
     pub(crate) fn new(state: Arc<GroupState>, memory: GroupMemory) -> Self {
         Observed::Opened(state.id).report();
-        let (entry, messages) = (GroupEntry::new(state.id), Batch::empty(Time(0)));
+        let (entry, messages) = (GroupEntry::new(state.id), Batch::round(Time(0)));
         let mut applier =
             Self { state, memory, senders: Vec::new(), requests_in_turn: 0, entry, messages };
         applier.reset();
@@ -127,6 +127,7 @@ impl Applier {
             return Ok(output);
         }
         self.entry.read(bytes, &first.state.ledger()).map_err(unreadable)?;
+        self.entry.share_timers(state.shards.iter().map(|shard| shard.state.ledger()));
         self.memory.before_entry(self.entry.batch(0).at()).await;
         let steps = self.joint_step(index, bytes.len(), &mut output).await?;
         for _ in 0..ROUNDS_MAX {

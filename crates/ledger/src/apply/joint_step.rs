@@ -3,6 +3,8 @@
 //! Each shard begins a step of its own. The requests then run in the order of the entry, each on its shard and at its position in the
 //! entry. No other request has that position, so the payee's shard can use it for a [direct payment](super::direct).
 
+use std::ops::Deref;
+
 use crate::apply::lookahead::{Lookahead, Need, Needs};
 use crate::apply::transaction::{self, Neighbours};
 use crate::collections::index::Place;
@@ -13,7 +15,7 @@ use crate::ledger::Ledger;
 use crate::model::groups::GroupId;
 use crate::model::id::{AccountId, Time};
 use crate::model::slots::Slot;
-use crate::protocol::batch::{Batch, BatchError, Command, Request};
+use crate::protocol::batch::{Batch, BatchError, Command, Request, Role};
 use crate::protocol::outcome::{Decided, RequestResult};
 
 /// A log entry, split among the shards of a group. A shard's *place* is its index in the group. The
@@ -91,8 +93,14 @@ impl GroupEntry {
         let (at, count, records) = Batch::decode_head(bytes)?;
         routes.clear();
         lookahead.clear();
+        let shards = parts.len();
+        let role = match count {
+            0 => Role::Idle { due_shards: shards },
+            all => Role::Requests { all, shards },
+        };
         for part in parts.iter_mut() {
             part.batch.reset(at);
+            part.batch.set_role(role);
             part.payees = 0;
         }
         Batch::decode_records(records, count, |request, fingerprint| {
@@ -129,6 +137,17 @@ impl GroupEntry {
                 .push(request, fingerprint);
             routes.push(route);
         })
+    }
+
+    /// Gives the timer budget of an entry without requests to the shards that have due orders. Call it before any records are
+    /// fetched. It has one of the group's `ledgers` at a time.
+    pub fn share_timers(&mut self, ledgers: impl Iterator<Item = impl Deref<Target = Ledger>>) {
+        if self.routes.is_empty() {
+            let at = self.batch(0).at();
+            let role =
+                Role::Idle { due_shards: ledgers.filter(|it| it.has_due_orders(at)).count() };
+            self.parts.iter_mut().for_each(|part| part.batch.set_role(role));
+        }
     }
 
     #[must_use]

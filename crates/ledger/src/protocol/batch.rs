@@ -613,6 +613,24 @@ pub struct Batch {
     at: Time,
     requests: Vec<Request>,
     fingerprints: Vec<u128>,
+    role: Role,
+}
+
+/// Which part of its log entry a batch is. That bounds the timers of its step, and is not encoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Whole,
+    /// One shard's part of an entry without requests.
+    Idle {
+        due_shards: usize,
+    },
+    /// One shard's part of `all` requests for a group of `shards`.
+    Requests {
+        all: usize,
+        shards: usize,
+    },
+    /// Messages from the group's other shards, which follow the requests.
+    Round,
 }
 
 pub const BATCH_HEAD_BYTES: usize = 13;
@@ -643,13 +661,27 @@ impl Batch {
             put_record(request, &mut record)?;
             fingerprints.push(fingerprint(request, record.get(2..).unwrap_or(&[])));
         }
-        Ok(Self { at, requests, fingerprints })
+        Ok(Self { at, requests, fingerprints, role: Role::Whole })
     }
 
     /// A batch that only advances log time.
     #[must_use]
     pub const fn empty(at: Time) -> Self {
-        Self { at, requests: Vec::new(), fingerprints: Vec::new() }
+        Self { at, requests: Vec::new(), fingerprints: Vec::new(), role: Role::Whole }
+    }
+
+    /// An empty batch for the messages that a group's shards send each other within an entry.
+    #[must_use]
+    pub const fn round(at: Time) -> Self {
+        Self { at, requests: Vec::new(), fingerprints: Vec::new(), role: Role::Round }
+    }
+
+    pub(crate) const fn role(&self) -> Role {
+        self.role
+    }
+
+    pub(crate) const fn set_role(&mut self, role: Role) {
+        self.role = role;
     }
 
     /// Clears the batch for a new timestamp, and keeps its allocations.
@@ -714,6 +746,7 @@ impl Batch {
             at,
             requests: Vec::with_capacity(count),
             fingerprints: Vec::with_capacity(count),
+            role: Role::Whole,
         };
         Self::decode_records(records, count, |request, fingerprint| {
             batch.push(request, fingerprint);

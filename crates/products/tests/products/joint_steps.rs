@@ -8,6 +8,7 @@
 )]
 
 mod greetings;
+mod midnight;
 mod plain_legs;
 
 use std::collections::BTreeMap;

@@ -15,8 +15,7 @@ use bincode::{Decode, Encode};
 use crate::history::fetched::Fetched;
 use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
 use crate::model::id::{OrderId, Time};
-use crate::orders::execution::timer_budget;
-use crate::protocol::batch::Batch;
+use crate::protocol::batch::{Batch, Role};
 use crate::protocol::child::{Family, Parent};
 use crate::{codec, hash};
 
@@ -72,7 +71,7 @@ impl Deadlines {
         self.periods.iter()
     }
 
-    pub(super) fn first_period(&self) -> Option<Time> {
+    pub(crate) fn first_period(&self) -> Option<Time> {
         self.periods.keys().next().copied()
     }
 
@@ -130,17 +129,17 @@ impl Ledger {
 
     /// How many deadlines a batch may take. Must be called before log time advances to the batch's.
     pub(crate) fn wake_budget(&self, batch: &Batch) -> usize {
-        let requests = batch.requests().len();
+        let (requests, budget) = (batch.requests().len(), self.timer_budget(batch));
         let elapsed_ms =
             usize::try_from(batch.at().0.saturating_sub(self.now.0)).unwrap_or(IDLE_MS);
         let paced = elapsed_ms.min(IDLE_MS).saturating_mul(WAKES_PER_MS);
-        match requests {
-            0 if elapsed_ms >= IDLE_MS => TIMERS_PER_BATCH_MAX,
-            0 => paced.max(EMPTY_ENTRY_WAKES_MIN),
-            _ => {
-                paced.saturating_add(requests / REQUESTS_PER_WAKE).clamp(1, timer_budget(requests))
-            }
-        }
+        let wanted = match (self.role(batch), requests) {
+            (Role::Round, _) => 0,
+            (_, 0) if elapsed_ms >= IDLE_MS => TIMERS_PER_BATCH_MAX,
+            (_, 0) => paced.max(EMPTY_ENTRY_WAKES_MIN),
+            _ => paced.saturating_add(requests / REQUESTS_PER_WAKE).max(1),
+        };
+        wanted.min(budget)
     }
 
     /// The deadlines that an entry takes, up to its budget and oldest period first. It takes none
@@ -148,7 +147,9 @@ impl Ledger {
     fn due_portions(&self, now: Time, mut budget: usize) -> Vec<Portion<'_>> {
         let mut portions = Vec::new();
         for (&start, stack) in self.deadlines.periods.range(..=now) {
-            if portions.is_empty() && self.orders.has_more_due(TIMERS_PER_BATCH_MAX, now) {
+            if budget == 0
+                || portions.is_empty() && self.orders.has_more_due(TIMERS_PER_BATCH_MAX, now)
+            {
                 break;
             }
             let left = stack.top.len().saturating_sub(budget);
@@ -156,7 +157,7 @@ impl Ledger {
             let next_page = stack.pages_below.checked_sub(1).filter(|_| left == 0);
             portions.push(Portion { start, left, taken, next_page });
             budget = budget.saturating_sub(taken.len());
-            if budget == 0 || next_page.is_some() {
+            if next_page.is_some() {
                 break;
             }
         }

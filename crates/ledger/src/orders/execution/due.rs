@@ -3,7 +3,7 @@
 
 use crate::cross_shard::channels::UNSETTLED_MAX;
 use crate::history::fetched::Fetched;
-use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
+use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId};
 use crate::model::key::{Key, Operation, ScopedKey};
@@ -24,31 +24,17 @@ const UNSETTLED_DUE_MAX: usize = UNSETTLED_MAX / 4 * 3;
 /// The same for messages between orders.
 const MESSAGES_DUE_MAX: u64 = MESSAGES_MAX / 4 * 3;
 
-/// How many due orders an entry runs: a minimum, plus the number that each request usually makes
-/// due.
-const DUE_MIN: usize = 8;
-const DUE_PER_REQUEST: usize = 2;
-
-/// A request waits for all entries before it, so an entry's timer work is in proportion to its
-/// requests. An empty entry is proposed only when no request waits.
-pub(crate) fn timer_budget(requests: usize) -> usize {
-    if requests == 0 {
-        return TIMERS_PER_BATCH_MAX;
-    }
-    requests.saturating_mul(DUE_PER_REQUEST).saturating_add(DUE_MIN).min(TIMERS_PER_BATCH_MAX)
-}
-
 impl Ledger {
-    /// Runs a bounded number of messages and due orders at the positions after the requests. Returns how many.
+    /// Runs a bounded number of messages, and up to `budget` due orders, at the positions after the requests. Returns how many.
     pub(crate) fn settle_due(
         &mut self,
-        requests: usize,
+        mut budget: usize,
         positions: usize,
         mut round: Round,
         fetched: &Fetched,
     ) -> u16 {
         let first = u16::try_from(positions).expect("a batch has at most 2,048 requests");
-        let (mut position, mut budget) = (first, timer_budget(requests));
+        let mut position = first;
         loop {
             if !self.deliver_next(position, &mut round, fetched) {
                 let Some(id) = self.orders.first_due(self.now).filter(|_| budget > 0) else {
