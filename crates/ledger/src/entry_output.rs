@@ -1,5 +1,8 @@
 //! What the ledger collects while it applies one log entry.
 
+use std::sync::Arc;
+
+use crate::accounts::protection::DecodedRecord;
 use crate::model::event::Numbering;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::ScopedKey;
@@ -36,6 +39,8 @@ pub(crate) struct EntryOutput {
     pub(crate) author: Author,
     /// While a request is executed: its device signature.
     pub(crate) signed: Option<Signed>,
+    /// The record in which a signature's key was last found: its bytes, and their decoded form.
+    pub(crate) signer: Option<(Arc<[u8]>, DecodedRecord)>,
     /// While a request is executed: its [`crate::Attachments::owner`].
     pub(crate) owner: Option<u128>,
     /// Whether the meta group is owed an acknowledgement.

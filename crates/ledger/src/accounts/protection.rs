@@ -8,6 +8,8 @@
 //! - A debit and the change to the record are one entry. A rejected request changes neither.
 //! - A protected wallet without a record cannot pay.
 
+use std::any::Any;
+
 use bincode::{Decode, Encode};
 
 use crate::accounts::account::Account;
@@ -28,6 +30,9 @@ use crate::protocol::setting::Setting;
 /// The longest expected delay between a debit and its return from another shard.
 pub(crate) const RETURN_MS: u64 = 24 * 60 * 60 * 1_000;
 
+/// A record's body as the [`Guard`] has decoded it. The ledger only hands it back.
+pub type DecodedRecord = Box<dyn Any + Send + Sync>;
+
 /// The rules of protected wallets. Bodies must stay within [`crate::BODY_BYTES_MAX`].
 pub trait Guard {
     /// The id of a wallet's record.
@@ -47,16 +52,17 @@ pub trait Guard {
     /// Whether the record has something that only a person's account has.
     fn is_personal(&self, record: &Order) -> bool;
 
-    /// Whether the wallet has enrolled the key of a signature.
-    fn has_device_key(&self, record: &Order, signed: &Signed) -> bool;
+    /// The decoded record, if the wallet has enrolled the key of a signature.
+    fn with_device_key(&self, record: &Order, signed: &Signed) -> Option<DecodedRecord>;
 
-    /// Approves and counts a debit. Returns the record's new body, and an event.
+    /// Approves and counts a debit. Returns the record's new body, and an event. `decoded` saves decoding the same body again.
     ///
     /// # Errors
     /// When the debit is not authorized, or is over a limit.
     fn approve(
         &self,
         record: &Order,
+        decoded: Option<DecodedRecord>,
         debit: &Debit,
         present: Present<'_>,
     ) -> Result<(Vec<u8>, Option<Report>), Rejection>;
@@ -199,7 +205,8 @@ impl Ledger {
         let mut approved = Vec::with_capacity(debits.len());
         let result = debits.iter().try_for_each(|(wallet, debit)| {
             let (guard, record) = self.record_of(wallet).ok_or(Rejection::PasswordNotSet)?;
-            let (body, event) = guard.approve(&record, debit, self.present())?;
+            let decoded = self.take_signer(&record);
+            let (body, event) = guard.approve(&record, decoded, debit, self.present())?;
             self.orders.put(Order { body: body.into(), ..record.clone() });
             approved.push((record, event));
             Ok(())

@@ -5,8 +5,12 @@
 //!
 //! Invariant: a signature that does not hold leaves its key free, and one that holds counts only while its own request runs.
 
+use std::sync::Arc;
+
+use crate::accounts::protection::DecodedRecord;
 use crate::ledger::Ledger;
 use crate::model::id::AccountId;
+use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::plant::Plant;
 use crate::protocol::batch::{Request, SIGNED_MS_MAX, Signature, Signed};
@@ -23,7 +27,7 @@ impl Ledger {
     /// Checks a new request's signature. That of another shard's wallet allows nothing here, so its key need not be known.
     #[inline(never)]
     pub(crate) fn check_signature(
-        &self,
+        &mut self,
         request: &Request,
         signature: &Signature,
     ) -> Result<(), Rejection> {
@@ -32,15 +36,21 @@ impl Ledger {
         if !is_timely || self.now.plus_ms(SIGNED_MS_MAX) < signed.expires {
             return Err(Rejection::SignatureExpired { now: self.now });
         }
-        let is_enrolled = self.products.guard().is_some_and(|guard| {
-            let record = self.orders.get(&guard.record(request.tenant, signed.wallet));
-            record.is_some_and(|record| guard.has_device_key(record, signed))
+        self.output.signer = self.products.guard().and_then(|guard| {
+            let record = self.orders.get(&guard.record(request.tenant, signed.wallet))?;
+            Some((Arc::clone(&record.body), guard.with_device_key(record, signed)?))
         });
-        if is_enrolled || !self.is_here(&signed.wallet) {
+        if self.output.signer.is_some() || !self.is_here(&signed.wallet) {
             Ok(())
         } else {
             Err(Rejection::DeviceKeyNotFound)
         }
+    }
+
+    /// What the last check of a signature has decoded, if that is this record and it has not changed since.
+    pub(crate) fn take_signer(&mut self, record: &Order) -> Option<DecodedRecord> {
+        let signer = self.output.signer.take_if(|(body, _)| Arc::ptr_eq(body, &record.body));
+        signer.map(|(_, decoded)| decoded)
     }
 
     /// Lets the rules see the request's signature. [`Self::end_signed`] must follow its execution.

@@ -1,8 +1,8 @@
 //! Brings a protected wallet's debits to its record, unless the product that debits has approved them.
 
 use ledger::{
-    AccountId, AccountKind, Debit, DebitId, Guard, Order, OrderId, Present, Rejection, Report,
-    Signed, TenantId,
+    AccountId, AccountKind, Debit, DebitId, DecodedRecord, Guard, Order, OrderId, Present,
+    Rejection, Report, Signed, TenantId,
 };
 
 use crate::customer::Body;
@@ -26,7 +26,7 @@ impl Guard for WalletGuard {
         if let Some(line) = credit::order::Body::read(order) {
             return Some(line.account);
         }
-        (order.id.kind() == Some(AccountKind::Customer)).then(|| Body::of(order).account)
+        (order.id.kind() == Some(AccountKind::Customer)).then(|| Body::account_of(order))
     }
 
     /// A card payment passes the bank's money through the wallet, and its refunds go back the same
@@ -53,17 +53,22 @@ impl Guard for WalletGuard {
         body.password.is_some() || body.handle().is_some() || body.identity.is_face_checked
     }
 
-    fn has_device_key(&self, record: &Order, signed: &Signed) -> bool {
-        Body::of(record).has_device_key(signed)
+    fn with_device_key(&self, record: &Order, signed: &Signed) -> Option<DecodedRecord> {
+        let body = Box::new(Body::of(record));
+        if body.has_device_key(signed) { Some(body) } else { None }
     }
 
     fn approve(
         &self,
         record: &Order,
+        decoded: Option<DecodedRecord>,
         debit: &Debit,
         present: Present<'_>,
     ) -> Result<(Vec<u8>, Option<Report>), Rejection> {
-        guard::approve(record, debit, present)
+        match decoded.and_then(|it| it.downcast::<Body>().ok()) {
+            Some(mut body) => guard::approve(&mut body, record, debit, present),
+            None => guard::approve(&mut Body::of(record), record, debit, present),
+        }
     }
 
     fn release(&self, record: &Order, debit: DebitId, minor: u64) -> Option<Vec<u8>> {

@@ -97,7 +97,7 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     } else {
         return None;
     };
-    Some((customer::Body::of(order).account, about))
+    Some((customer::Body::account_of(order), about))
 }
 
 fn paid(payee: AccountId, posted: Posted) -> Judged {

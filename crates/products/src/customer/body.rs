@@ -133,6 +133,12 @@ impl Body {
         codec::get_hot(&order.body).expect("a stored customer body decodes")
     }
 
+    /// The account of a customer record. The rest of the body is not decoded.
+    pub(crate) fn account_of(order: &Order) -> AccountId {
+        let head = codec::peek_hot::<(Option<Owner>, AccountId)>(&order.body);
+        head.expect("a stored customer body decodes").1
+    }
+
     #[must_use]
     pub fn card(&self, id: CardId) -> Option<&Card> {
         self.cards.iter().find(|card| card.id == id)

@@ -156,7 +156,7 @@ impl Product for Customers {
     }
 
     fn person(&self, order: Option<&Order>, _: Input<'_>) -> Option<AccountId> {
-        Some(Body::of(order?).account)
+        Some(Body::account_of(order?))
     }
 
     fn level(&self, input: Input<'_>) -> u32 {

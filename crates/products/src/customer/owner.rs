@@ -60,7 +60,7 @@ pub(crate) fn wallets_of_owner(
 ) -> Vec<AccountId> {
     let id = record_id(tenant, wallet);
     let others = records(present.open_order(id).and_then(owner_of), tenant, present);
-    others.filter(|it| it.id != id).map(|it| Body::of(it).account).chain([wallet]).collect()
+    others.filter(|it| it.id != id).map(Body::account_of).chain([wallet]).collect()
 }
 
 /// The records of an owner's other accounts.

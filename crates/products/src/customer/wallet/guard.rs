@@ -29,13 +29,13 @@ pub(super) struct Revocable {
 }
 
 pub(crate) fn approve(
+    body: &mut Body,
     record: &Order,
     debit: &Debit,
     present: Present<'_>,
 ) -> Result<(Vec<u8>, Option<Report>), Rejection> {
     let Present { now, directory, .. } = present;
-    let mut body = Body::of(record);
-    let amount = requested(&body, debit, now);
+    let amount = requested(body, debit, now);
     body.check_currency(record, present)?;
     let consent =
         body.authorize(Payee::of(debit.payee), amount, Way::Online, record.currency, present)?;
@@ -55,7 +55,7 @@ pub(crate) fn approve(
         let debit = Revocable { id, until: until.plus_ms(GRACE_MS), counted };
         remember(&mut body.wallet.revocable, debit);
     }
-    Ok((encode(&body), consent.event))
+    Ok((encode(&*body), consent.event))
 }
 
 pub(crate) fn release(record: &Order, debit: DebitId, minor: u64) -> Option<Vec<u8>> {
