@@ -608,6 +608,7 @@ fn node_status(overview: Overview) -> NodeStatus {
         clock_alarm: overview.clock_alarm.map(|alarm| alarm.to_string()).unwrap_or_default(),
         clock_jump_to_ms: overview.clock_jump.map_or(0, |jump| jump.to.0),
         can_accept_clock: true,
+        threads: overview.threads.try_into().unwrap_or(u32::MAX),
         free_bytes: overview.free_bytes.unwrap_or(0),
         total_bytes: overview.total_bytes.unwrap_or(0),
         reserve_bytes: overview.reserve_bytes.unwrap_or(0),

@@ -26,6 +26,7 @@ mod scale;
 mod seals;
 mod show;
 mod stores;
+mod threads;
 mod turn;
 mod view;
 mod wait;

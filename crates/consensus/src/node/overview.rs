@@ -15,6 +15,8 @@ pub struct Overview {
     pub address: Option<String>,
     pub zone: Option<String>,
     pub leader_zones: Vec<String>,
+    /// The worker threads that run its groups.
+    pub threads: usize,
     pub disk: DiskId,
     /// The node is drained, by an operator or for a restart.
     pub is_drained: bool,
@@ -63,6 +65,7 @@ impl Node {
                 address: roster.address(roster.node),
                 zone: roster.zone(roster.node),
                 leader_zones: site.config.leader_zones.clone(),
+                threads: site.config.workers.len().max(1),
                 disk: roster.disk,
                 is_drained: self.is_drained(),
                 is_restarting: self.is_restarting(),

@@ -45,14 +45,14 @@ impl Operator {
     /// Prints what [`Self::scale`] would do.
     pub(super) async fn show_scale_plan(&mut self, groups: u16) -> Result<(), Failure> {
         let (view, steps) = self.plan_scale(groups).await?;
-        self.warn_of_unused(&view);
+        self.warn_of_plan(&view, &steps);
         self.screen.show(&Planned { steps: outline(&view, &steps) })
     }
 
     /// Changes the number of groups to `groups`. Returns the steps taken.
     pub(super) async fn scale(&mut self, groups: u16, yes: bool) -> Result<Vec<String>, Failure> {
         let (view, mut steps) = self.plan_scale(groups).await?;
-        self.warn_of_unused(&view);
+        self.warn_of_plan(&view, &steps);
         let outline = outline(&view, &steps);
         if outline.is_empty() {
             return Ok(Vec::new());
@@ -80,10 +80,13 @@ impl Operator {
         Ok(done)
     }
 
-    fn warn_of_unused(&self, view: &View) {
+    fn warn_of_plan(&self, view: &View, steps: &[ScaleStep]) {
         for node in view.nodes.keys().filter(|node| !view.is_up(**node) && !view.is_retired(**node))
         {
             self.screen.warn(format_args!("node {node} does not answer, and gets no replica"));
+        }
+        if let Some(advice) = thread_advice(view, steps) {
+            self.screen.warn(format_args!("after this command, {advice}"));
         }
     }
 
@@ -142,6 +145,13 @@ impl Operator {
             }
         }
     }
+}
+
+/// What `cluster status` will say about threads once the steps are taken.
+fn thread_advice(view: &View, steps: &[ScaleStep]) -> Option<String> {
+    let mut after = view.clone();
+    steps.iter().for_each(|step| planner::apply(&mut after, step));
+    super::threads::advice(&after)
 }
 
 /// Whether a refusal may only mean that a node has just started.

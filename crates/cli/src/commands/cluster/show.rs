@@ -35,6 +35,9 @@ pub(super) struct Status {
     /// What the raise of old data waits for.
     #[serde(skip_serializing_if = "Option::is_none")]
     upgrade_advice: Option<String>,
+    /// The node that has more groups than threads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    thread_advice: Option<String>,
     /// The cluster command that is running, and who runs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     running_command: Option<String>,
@@ -132,6 +135,7 @@ impl Status {
             leader_warnings: zones::leader_warnings(view),
             clock_advice: super::clock::advice(view),
             upgrade_advice: super::floor::advice(view),
+            thread_advice: super::threads::advice(view),
             running_command: view.running_command().map(lock::describe),
             drill: view.fixed_settings().is_drill(),
         }
@@ -342,8 +346,11 @@ impl Status {
                 let _ = write!(text, "\n{} node {}: {alarm}", paint.warn("clock:"), node.node);
             }
         }
-        for (topic, advice) in [("upgrade:", &self.upgrade_advice), ("clock:", &self.clock_advice)]
-        {
+        for (topic, advice) in [
+            ("upgrade:", &self.upgrade_advice),
+            ("clock:", &self.clock_advice),
+            ("threads:", &self.thread_advice),
+        ] {
             if let Some(advice) = advice {
                 let _ = write!(text, "\n{} {advice}", paint.warn(topic));
             }

@@ -1,11 +1,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use app::output::{Paint, Show};
 use ledger::Shards;
 use wire::proto::cluster::{MemberState, NodeStatus, ReplicaState, Role};
 
 use super::planner::{Target, apply};
 use super::step::{Action, ScaleStep};
 use crate::commands::cluster::plan::{Next, Step};
+use crate::commands::cluster::show::Status;
 use crate::commands::cluster::view::{Seen, View};
 
 const SHARDS: u16 = 16;
@@ -88,6 +90,21 @@ fn any_number_of_groups_becomes_any_other_on_evenly_loaded_nodes() {
             }
         }
     }
+}
+
+#[test]
+fn more_groups_than_threads_are_pointed_out() {
+    let mut view = cluster(3, &[[1, 2, 3]; 2]);
+    let advice = |view: &View, groups| super::thread_advice(view, &plan(view, groups));
+    assert_eq!(advice(&view, 4), None, "release 0.5.0 states no threads");
+    for (node, threads) in [(1, 4), (2, 2), (3, 3)] {
+        status(&mut view, node).threads = threads;
+    }
+    assert_eq!(advice(&view, 2), None);
+    assert!(advice(&view, 4).unwrap().starts_with("node 2 has 4 groups on 2 threads"));
+    scale(&mut view, 3);
+    let shown = Status::of(&view).text(Paint::new(false));
+    assert!(shown.contains("threads: node 2 has 3 groups on 2 threads"), "{shown}");
 }
 
 #[test]
