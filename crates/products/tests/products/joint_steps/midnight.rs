@@ -1,9 +1,15 @@
 //! How many due orders an entry runs on the 16 shards of one group.
 
-use ledger::Time;
 use ledger::feature::LEVEL_5;
+use ledger::{
+    AccountId, AccountKind, Batch, Books, Command, Currency, GroupEntry, GroupId, LEVEL_MAX,
+    Ledger, OrderId, Participant, Shards, Time,
+};
+use products::Business;
+use products::envelope::{Split, Terms};
 
-use super::*;
+use super::{OPENING, minor};
+use crate::world::{START, request};
 
 const GROUPED: u16 = 16;
 
