@@ -15,12 +15,12 @@ use crate::cluster::Cluster;
 use crate::work::{ACCOUNTS, TENANT, account_id, amount, key, uuid_v7};
 use crate::workloads::{OPERATIONS, finish};
 
-const SHARDS: u16 = 16;
+pub(crate) const SHARDS: u16 = 16;
 
 /// The amount of each envelope, in minor units.
 const TOTAL: u64 = 8_800;
 
-const GREETING: &str = "恭喜发财，大吉大利";
+pub(crate) const GREETING: &str = "恭喜发财，大吉大利";
 
 const PASSWORD: Proof = Proof([1; 32]);
 
@@ -144,22 +144,27 @@ fn send_with(
     greeting: &str,
     signatures: &[Signature],
 ) {
-    let annotation = Annotation::new(greeting.to_owned(), BTreeMap::new()).expect("it is short");
-    let (total, currency) = (amount(TOTAL), Currency::CNY);
     let mut signatures = signatures.iter().copied();
     let request = |number| {
-        let (sender, order) = (account_id(number), envelope_id(number));
-        let terms = Terms { sender, total, shares, split: Split::Lucky }.encode();
-        let make = Command::Make { order, currency, terms, seed: [7; 32] };
-        let mut make = Request { key: key(number), tenant: TENANT, command: make };
-        make.attach(|it| it.annotation = annotation.clone());
-        let pay =
-            Command::Transfer { debit: sender, credit: order.payee(), amount: total, currency };
-        let mut request = Request { key: key(number), tenant: TENANT, command: pay };
-        request.create_first(&make.command);
+        let mut request = sending(number, shares, greeting);
         request.attach(|it| it.signature = signatures.next());
         request
     };
     cluster.submit_to_group(&(0..envelopes).map(request).collect::<Vec<_>>());
     assert_eq!(cluster.total(AccountKind::Envelope), i128::from(envelopes.saturating_mul(TOTAL)));
+}
+
+/// The request that creates an envelope and pays it.
+pub(crate) fn sending(number: u64, shares: u16, greeting: &str) -> Request {
+    let annotation = Annotation::new(greeting.to_owned(), BTreeMap::new()).expect("it is short");
+    let (total, currency) = (amount(TOTAL), Currency::CNY);
+    let (sender, order) = (account_id(number), envelope_id(number));
+    let terms = Terms { sender, total, shares, split: Split::Lucky }.encode();
+    let make = Command::Make { order, currency, terms, seed: [7; 32] };
+    let mut make = Request { key: key(number), tenant: TENANT, command: make };
+    make.attach(|it| it.annotation = annotation);
+    let pay = Command::Transfer { debit: sender, credit: order.payee(), amount: total, currency };
+    let mut request = Request { key: key(number), tenant: TENANT, command: pay };
+    request.create_first(&make.command);
+    request
 }

@@ -7,6 +7,8 @@
 mod accepted;
 mod callgrind;
 mod cluster;
+#[cfg(feature = "gateway")]
+mod feed;
 mod festival;
 #[cfg(feature = "gateway")]
 mod gateway;

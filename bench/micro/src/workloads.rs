@@ -40,6 +40,8 @@ pub const WORKLOADS: &[(&str, fn())] = &[
     ("gateway", crate::gateway::read_and_answer),
     #[cfg(feature = "gateway")]
     ("leader", crate::leader::answer_crowd),
+    #[cfg(feature = "gateway")]
+    ("feed", crate::feed::read_events),
 ];
 
 fn local_transfers() {
