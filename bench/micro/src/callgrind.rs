@@ -44,6 +44,7 @@ pub fn count_all() -> Result<Counts, Box<dyn Error>> {
         let dir = tempfile::tempdir()?;
         let output = Command::new("valgrind")
             .args(["--quiet", "--tool=callgrind", "--callgrind-out-file=part"])
+            .args(["--compress-strings=no", "--compress-pos=no"])
             .arg(concat!("--toggle-collect=", module_path!(), "::collect"))
             .arg(concat!("--dump-before=", module_path!(), "::end_part"))
             .arg(env::current_exe()?)
@@ -66,6 +67,31 @@ pub fn count_all() -> Result<Counts, Box<dyn Error>> {
     Ok(counts)
 }
 
+/// A dump's instructions, without the rounds of SHA-256. Processors have instructions for those, but callgrind does not.
 fn total(dump: &str) -> Option<u64> {
-    dump.lines().find_map(|line| line.strip_prefix("totals: "))?.parse().ok()
+    let (mut lines, mut is_sha, mut in_sha) = (dump.lines(), false, 0_u64);
+    while let Some(line) = lines.next() {
+        if let Some(total) = line.strip_prefix("totals: ") {
+            return total.parse::<u64>().ok()?.checked_sub(in_sha);
+        } else if let Some(function) = line.strip_prefix("fn=") {
+            is_sha = function.starts_with("sha2::sha256::");
+        } else if line.starts_with("calls=") {
+            // The next line repeats the callee's cost.
+            lines.next();
+        } else if is_sha && line.starts_with(|first: char| first.is_ascii_digit()) {
+            in_sha = in_sha.saturating_add(line.split(' ').nth(1)?.parse().ok()?);
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_rounds_of_sha_256_are_left_out() {
+        let dump = "fn=ledger::apply\n0 100\ncfn=sha2::sha256::compress256\ncalls=1 0 \n0 3420\n\n\
+                    fn=sha2::sha256::compress256\n0 3400\ncfn=memcpy\ncalls=1 0 \n0 20\n\n\
+                    fn=memcpy\n0 20\n\ntotals: 3520\n";
+        assert_eq!(super::total(dump), Some(120));
+    }
 }
