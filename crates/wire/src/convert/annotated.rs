@@ -31,7 +31,15 @@ impl Annotations {
 
     /// The objects whose annotation an account's event may show, in order of precedence.
     pub fn of_event(account: AccountId, event: &Event) -> impl Iterator<Item = Annotated> + use<> {
-        let objects = match EventKind::read(&event.what) {
+        Self::of_kind(account, event, EventKind::read(&event.what).as_ref())
+    }
+
+    fn of_kind(
+        account: AccountId,
+        event: &Event,
+        kind: Option<&EventKind>,
+    ) -> impl Iterator<Item = Annotated> + use<> {
+        let objects = match kind.copied() {
             Some(EventKind::Posted { transfer, kind, counter, .. }) => {
                 of_line(account, transfer, kind, counter)
             }
@@ -110,11 +118,17 @@ impl Annotations {
         value_date: Option<ValueDate>,
         to: &mut Vec<u8>,
     ) {
-        let objects = (!self.0.is_empty()).then(|| Self::of_event(account, event));
+        let whole = EventKind::read_whole(&event.what);
+        let kind = whole.as_ref().map(|it| &it.kind);
+        let objects = (!self.0.is_empty()).then(|| Self::of_kind(account, event, kind));
         let annotation = objects.into_iter().flatten().find_map(|object| self.0.get(&object));
         let is_plain = value_date.is_none() && annotation.is_none_or(|it| it.metadata().is_empty());
         let memo = annotation.map_or("", |it| it.memo());
-        if !(is_plain && frequent_events::put((id, event), (account, currency), memo, to)) {
+        let plain =
+            whole.as_ref().filter(|it| is_plain && it.number.is_empty() && it.details.is_none());
+        if !plain.is_some_and(|it| {
+            frequent_events::put((id, event), &it.kind, (account, currency), memo, to)
+        }) {
             self.event((id, event), (account, currency), value_date).encode_raw(to);
         }
     }

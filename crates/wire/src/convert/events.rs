@@ -1,5 +1,7 @@
 //! Events: the page that a node sends to a gateway, and the API's view of each event.
 
+use std::borrow::Cow;
+
 use ledger::{
     AccountId, Currency, Deferral, Event, EventId, EventPlace, HoldChange, JournalKind, codec,
 };
@@ -215,7 +217,7 @@ pub(super) fn judged(about: Judged, account: AccountId) -> String {
     }
 }
 
-pub(super) fn word(event_kind: &EventKind) -> String {
+pub(super) fn word(event_kind: &EventKind) -> Cow<'static, str> {
     let word = match event_kind {
         EventKind::ChargePaid { .. } => "charge.paid",
         EventKind::Score(event) => super::scores::event_word(event),
@@ -225,14 +227,14 @@ pub(super) fn word(event_kind: &EventKind) -> String {
         EventKind::ChargeShared { .. } => "charge.shared",
         EventKind::ShareReturned { .. } => "charge.share_returned",
         EventKind::ChargeSettled { .. } => "charge.settled",
-        EventKind::Credit(event) => return credit::event_word(event),
+        EventKind::Credit(event) => return credit::event_word(event).into(),
         EventKind::Wallet(event) => wallets::event_word(event),
         EventKind::CardOwes { .. } => "card.owes",
         EventKind::SharedCardOwes { .. } => "card.owes_shared",
         EventKind::ServiceOrder(event) => super::service_orders::event_word(event.change),
         EventKind::PlanMissed { .. } => "card.plan_missed",
         EventKind::AutopayMissed { .. } => "card.autopay_missed",
-        EventKind::Service(event) => return onboarding::event_word(event),
+        EventKind::Service(event) => return onboarding::event_word(event).into(),
         EventKind::EnvelopeEmptied { .. } => "envelope.emptied",
         EventKind::EnvelopeExpired { .. } => "envelope.expired",
         EventKind::OfferPaid { .. } => "offer.paid",
@@ -273,18 +275,20 @@ pub(super) fn word(event_kind: &EventKind) -> String {
         EventKind::Hold { change: HoldChange::Released, .. } => "hold.released",
         EventKind::Hold { change: HoldChange::Expired, .. } => "hold.expired",
         EventKind::Hold { change: HoldChange::Extended, .. } => "hold.extended",
-        EventKind::Transaction { state, .. } => return format!("transaction.{state}"),
+        EventKind::Transaction { state, .. } => return format!("transaction.{state}").into(),
         EventKind::ChargeCreated { .. } => "charge.created",
         EventKind::EnvelopeCreated { .. } => "envelope.created",
         EventKind::OfferCreated { .. } => "offer.created",
         #[cfg(next_level)]
         EventKind::OfferWaiting { .. } => "offer.waiting",
-        EventKind::RepaymentCreated { kind, .. } => return format!("{}.created", kind_word(*kind)),
+        EventKind::RepaymentCreated { kind, .. } => {
+            return format!("{}.created", kind_word(*kind)).into();
+        }
         EventKind::Repayment { kind, state, .. } => {
-            return format!("{}.{}", kind_word(*kind), state_word(*state));
+            return format!("{}.{}", kind_word(*kind), state_word(*state)).into();
         }
     };
-    word.to_owned()
+    word.into()
 }
 
 const fn kind_word(kind: Kind) -> &'static str {

@@ -2,16 +2,16 @@
 //! of a busy feed. The bytes equal those of the generic path.
 
 use ledger::{AccountId, Currency, Event, EventId};
-use products::{EventKind, WholeEvent};
-use prost::encoding::{WireType, encode_key, encode_varint, int32, message};
+use products::EventKind;
+use prost::Message;
+use prost::encoding::{WireType, encode_key, encode_varint, int32, int64};
 
 use super::answers::timestamp;
-use super::envelopes::money;
 use super::events::word;
-use super::names::{account_name, counter_name, transfer_name};
+use super::names::{put_account_name, put_counter_name, spell_transfer_name};
 use super::posting_kind::PostingKind;
 
-/// The numbers of `v1::Event`'s fields.
+/// The numbers of `v1::Event`'s fields, and then of `v1::Money`'s.
 mod field {
     pub(super) const ID: u32 = 1;
     pub(super) const TYPE: u32 = 2;
@@ -23,66 +23,107 @@ mod field {
     pub(super) const BALANCE: u32 = 15;
     pub(super) const KIND: u32 = 16;
     pub(super) const MEMO: u32 = 30;
+
+    pub(super) const CURRENCY_CODE: u32 = 1;
+    pub(super) const UNITS_MINOR: u32 = 2;
 }
 
-/// Appends an event that has no metadata and no value date. Returns `false`, and appends nothing, if it is of another kind.
+/// Appends an event that has only its kind, and perhaps a memo. Returns `false`, and appends nothing, if it is of another kind.
 pub(super) fn put(
     (id, event): (EventId, &Event),
+    kind: &EventKind,
     (account, currency): (AccountId, Currency),
     memo: &str,
     to: &mut Vec<u8>,
 ) -> bool {
-    let whole = EventKind::read_whole(&event.what).filter(|it| it.number.is_empty());
-    let Some(WholeEvent { kind, details: None, .. }) = whole else { return false };
-    let (subject, amount) = match kind {
-        EventKind::Posted { transfer, amount, .. } => (transfer_name(transfer), amount),
+    let (transfer, amount) = match *kind {
+        EventKind::Posted { transfer, amount, .. } => (Some(transfer), amount),
         EventKind::EnvelopeCreated { total: amount }
         | EventKind::EnvelopePaid { total: amount }
         | EventKind::EnvelopeOpened { share: amount }
-        | EventKind::EnvelopeEmptied { total: amount } => {
-            (counter_name(event.order.payee()), amount.minor())
-        }
+        | EventKind::EnvelopeEmptied { total: amount } => (None, amount.minor()),
         _ => return false,
     };
-    let [mut shard, mut index, mut number, mut at] = [itoa::Buffer::new(); 4];
-    let (shard, index) = (shard.format(id.shard), index.format(id.place.index));
-    let (number, at) = (number.format(id.place.number), at.format(id.at.0));
-    put_text(field::ID, &["evt_", shard, "-", index, "-", number, "-", at], to);
-    put_text(field::TYPE, &["paycore.", &word(&kind), ".v1"], to);
-    put_text(field::SUBJECT, &[&subject], to);
-    put_text(field::ACCOUNT, &[&account_name(account)], to);
-    message::encode(field::TIME, &timestamp(event.at), to);
-    message::encode(field::AMOUNT, &money(currency, amount), to);
-    if let EventKind::Posted { kind, counter, balance, .. } = kind {
-        put_text(field::COUNTER_ACCOUNT, &[&counter_name(counter)], to);
-        if let Ok(balance) = super::reads::money(currency, balance) {
-            message::encode(field::BALANCE, &balance, to);
-        }
+    put_short(field::ID, to, |to| {
+        put_number(b"evt_", id.shard, to);
+        put_number(b"-", id.place.index, to);
+        put_number(b"-", id.place.number, to);
+        put_number(b"-", id.at.0, to);
+    });
+    put_short(field::TYPE, to, |to| {
+        to.extend_from_slice(b"paycore.");
+        to.extend_from_slice(word(kind).as_bytes());
+        to.extend_from_slice(b".v1");
+    });
+    put_short(field::SUBJECT, to, |to| match transfer {
+        Some(id) => spell_transfer_name(id, |piece| to.extend_from_slice(piece.as_bytes())),
+        None => put_counter_name(event.order.payee(), to),
+    });
+    put_short(field::ACCOUNT, to, |to| put_account_name(account, to));
+    put_short(field::TIME, to, |to| timestamp(event.at).encode_raw(to));
+    let code = currency.code();
+    put_money(field::AMOUNT, code, amount.into(), to);
+    if let EventKind::Posted { kind, counter, balance, .. } = *kind {
+        put_short(field::COUNTER_ACCOUNT, to, |to| put_counter_name(counter, to));
+        put_money(field::BALANCE, code, balance, to);
         int32::encode(field::KIND, &PostingKind::of(kind, counter).listed.into(), to);
     }
     if !memo.is_empty() {
-        put_text(field::MEMO, &[memo], to);
+        encode_key(field::MEMO, WireType::LengthDelimited, to);
+        encode_varint(memo.len() as u64, to);
+        to.extend_from_slice(memo.as_bytes());
     }
     true
 }
 
-fn put_text(field: u32, pieces: &[&str], to: &mut Vec<u8>) {
+/// Appends a field of fewer than 128 bytes. Its length takes one byte, and so need not be known in advance.
+#[inline(always)]
+fn put_short(field: u32, to: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     encode_key(field, WireType::LengthDelimited, to);
-    encode_varint(pieces.iter().map(|piece| piece.len() as u64).sum(), to);
-    pieces.iter().for_each(|piece| to.extend_from_slice(piece.as_bytes()));
+    let start = to.len();
+    to.push(0);
+    write(to);
+    if let Some([length, value @ ..]) = to.get_mut(start..) {
+        *length = i8::try_from(value.len()).expect("names and numbers are short").cast_unsigned();
+    }
+}
+
+#[inline(always)]
+fn put_number(before: &[u8], number: impl itoa::Integer, to: &mut Vec<u8>) {
+    to.extend_from_slice(before);
+    to.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
+}
+
+/// Appends a `v1::Money`, unless the amount does not fit one.
+#[inline(always)]
+fn put_money(field: u32, code: &str, minor: i128, to: &mut Vec<u8>) {
+    let Ok(minor) = i64::try_from(minor) else { return };
+    put_short(field, to, |to| {
+        put_short(field::CURRENCY_CODE, to, |to| to.extend_from_slice(code.as_bytes()));
+        if minor != 0 {
+            int64::encode(field::UNITS_MINOR, &minor, to);
+        }
+    });
 }
 
 #[cfg(test)]
 mod tests {
-    use ledger::{Amount, EventPlace, JournalKind, OrderId, Time, TransferId, codec};
-    use prost::Message;
+    use ledger::{AccountKind, Amount, EventPlace, JournalKind, OrderId, Time, TransferId, codec};
 
     use super::*;
     use crate::proto::v1;
 
     #[test]
     fn the_bytes_are_those_of_the_generic_path() {
-        let (account, counter) = (AccountId::from_u128(7), AccountId::from_u128(9));
+        let account = AccountId::from_u128(7);
+        let order = |kind| OrderId::new(kind, 11 << 20, account.slot());
+        compare(account, OrderId::from_u128(11), Time(1_767_225_600_123));
+        compare(account, order(AccountKind::Envelope), Time(1_767_225_600_000));
+        compare(account, order(AccountKind::Charge), Time(0));
+    }
+
+    fn compare(account: AccountId, order: OrderId, at: Time) {
+        let counter = order.payee();
         let transfer = TransferId { shard: 3, index: 1 << 40, position: 12 };
         let posted = |kind, is_credit, balance| EventKind::Posted {
             transfer,
@@ -103,13 +144,15 @@ mod tests {
             EventKind::EnvelopeOpened { share: amount },
             EventKind::EnvelopeEmptied { total: amount },
         ];
-        let at = Time(1_767_225_600_123);
         let id = EventId { shard: 3, place: EventPlace { index: 70_001, number: 65_537 }, at };
         for (kind, memo) in kinds.iter().flat_map(|kind| [(kind, ""), (kind, "新年快乐")]) {
             let (mut what, mut bytes) = (Vec::new(), Vec::new());
             codec::put_hot(kind, &mut what);
-            let event = Event { order: OrderId::from_u128(11), at, what: what.into() };
-            assert!(put((id, &event), (account, Currency::CNY), memo, &mut bytes), "{kind:?}");
+            let event = Event { order, at, what: what.into() };
+            assert!(
+                put((id, &event), kind, (account, Currency::CNY), memo, &mut bytes),
+                "{kind:?}"
+            );
             let generic = crate::convert::event((id, &event), (account, Currency::CNY));
             let generic = v1::Event { memo: memo.to_owned(), ..generic };
             assert_eq!(bytes, generic.encode_to_vec(), "{generic:?}");

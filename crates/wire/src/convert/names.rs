@@ -9,10 +9,15 @@ use ledger::{
 use products::customer::CardId;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
+use uuid::fmt::Simple;
 
 use super::invalid;
 use super::refusal::Refusal;
 use crate::limits::TEXT_BYTES_MAX;
+
+/// What precedes the digits of the names that are written most often.
+const ACCOUNT_NAME: &str = "accounts/acc_";
+const ENVELOPE_NAME: &str = "envelopes/env_";
 
 const ACCOUNTS: &str = "accounts/";
 const HOLDS: &str = "holds/";
@@ -76,12 +81,26 @@ pub(super) fn half(digest: &[u8; 32]) -> [u8; 16] {
 /// `accounts/acc_…`
 #[must_use]
 pub fn account_name(id: AccountId) -> String {
-    hex_name("accounts/acc_", id.to_u128())
+    hex_name(ACCOUNT_NAME, id.to_u128())
 }
 
 /// A prefix and 32 digits. A view has a name for each share, and `format!` is several times slower.
 fn hex_name(prefix: &str, id: u128) -> String {
     [prefix, Uuid::from_u128(id).simple().encode_lower(&mut Uuid::encode_buffer())].concat()
+}
+
+/// Appends [`account_name`].
+#[inline]
+pub(super) fn put_account_name(id: AccountId, to: &mut Vec<u8>) {
+    put_hex_name(ACCOUNT_NAME, id.to_u128(), to);
+}
+
+#[inline]
+fn put_hex_name(prefix: &str, id: u128, to: &mut Vec<u8>) {
+    let mut digits = [0; Simple::LENGTH];
+    Uuid::from_u128(id).simple().encode_lower(&mut digits);
+    to.extend_from_slice(prefix.as_bytes());
+    to.extend_from_slice(&digits);
 }
 
 /// `holds/hold_…`
@@ -153,7 +172,7 @@ fn read_order(text: &str, prefix: &'static str, kind: OrderKind) -> Result<Order
 /// `envelopes/env_…`
 #[must_use]
 pub fn envelope_name(id: EnvelopeId) -> String {
-    hex_name("envelopes/env_", id.order().to_u128())
+    hex_name(ENVELOPE_NAME, id.order().to_u128())
 }
 
 /// `service-orders/sord_…`
@@ -219,6 +238,17 @@ pub fn counter_name(id: AccountId) -> String {
     }
 }
 
+/// Appends [`counter_name`], and allocates nothing for an account or an envelope.
+pub(super) fn put_counter_name(id: AccountId, to: &mut Vec<u8>) {
+    match OrderId::credited_by(id) {
+        None => put_account_name(id, to),
+        Some(order) if order.kind() == Some(AccountKind::Envelope) => {
+            put_hex_name(ENVELOPE_NAME, order.to_u128(), to);
+        }
+        Some(_) => to.extend_from_slice(counter_name(id).as_bytes()),
+    }
+}
+
 /// Parses what [`counter_name`] wrote.
 pub fn read_counter(text: &str) -> Result<AccountId, IdError> {
     if let Some(order) = text.strip_prefix(UNCLAIMED) {
@@ -252,13 +282,18 @@ pub fn transfer_name(id: TransferId) -> String {
 
 /// Appends `transfers/tr_…`. Every outcome has one, and this is ten times as fast as `format!`.
 pub(crate) fn put_transfer_name(id: TransferId, to: &mut String) {
-    to.push_str(TRANSFERS);
-    to.push_str("tr_");
-    to.push_str(itoa::Buffer::new().format(id.shard));
-    to.push('-');
-    to.push_str(itoa::Buffer::new().format(id.index));
-    to.push('-');
-    to.push_str(itoa::Buffer::new().format(id.position));
+    spell_transfer_name(id, |piece| to.push_str(piece));
+}
+
+#[inline(always)]
+pub(super) fn spell_transfer_name(id: TransferId, mut put: impl FnMut(&str)) {
+    put(TRANSFERS);
+    put("tr_");
+    put(itoa::Buffer::new().format(id.shard));
+    put("-");
+    put(itoa::Buffer::new().format(id.index));
+    put("-");
+    put(itoa::Buffer::new().format(id.position));
 }
 
 /// Capacity for a transfer's name with a log index of up to a trillion.
