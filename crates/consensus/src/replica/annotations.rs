@@ -22,9 +22,7 @@ impl Replica {
         tenant: TenantId,
         mut objects: BTreeSet<Annotated>,
     ) -> Result<BTreeMap<Annotated, Annotation>, ReadError> {
-        let mut spans = BTreeMap::new();
-        let mut is_marked = |span| *spans.entry(span).or_insert_with(|| self.may_have_child(span));
-        objects.retain(|object| object.span().is_none_or(&mut is_marked));
+        objects.retain(self.may_be_annotated());
         if objects.is_empty() {
             return Ok(BTreeMap::new());
         }
@@ -37,6 +35,15 @@ impl Replica {
         let hidden = self.hidden_objects(&stored).await?;
         let shown = stored.into_iter().filter(|(object, _)| !hidden.contains(object));
         Ok(self.read_annotations(tenant, shown))
+    }
+
+    /// A filter that rules out most transfers without an annotation, and reads no disk.
+    pub fn may_be_annotated(&self) -> impl FnMut(&Annotated) -> bool {
+        let mut spans = BTreeMap::new();
+        move |object: &Annotated| {
+            let is_marked = |span| *spans.entry(span).or_insert_with(|| self.may_have_child(span));
+            object.span().is_none_or(is_marked)
+        }
     }
 
     fn read_annotations(

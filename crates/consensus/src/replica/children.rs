@@ -29,19 +29,26 @@ impl Replica {
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
         let backfilled = self.with_ledger(|ledger| ledger.backfill().map(|backfill| backfill.at));
+        let volumes = cold.volumes();
         let may_be_stored = |(scan, found): (&ChildScan, &Vec<Child>)| {
-            let (rest, volumes) = (scan.narrowed(found), cold.volumes());
-            cold.maybe(filter_of_name(&ColdName::Newest(scan.parent)))
+            let rest = scan.narrowed(found);
+            // Most reads of recent history begin after the newest volume, and need no filter.
+            volumes.last().is_some_and(|newest| begins_by_end(&rest, newest))
+                && cold.maybe(filter_of_name(&ColdName::Newest(scan.parent)))
                 && volumes.iter().rev().any(|volume| overlaps(volume, &rest))
         };
-        if !scans.iter().zip(&results).any(may_be_stored) {
+        let is_open: Vec<bool> = scans.iter().zip(&results).map(may_be_stored).collect();
+        drop(volumes);
+        if !is_open.contains(&true) {
             return Ok(results);
         }
         let scans = scans.to_vec();
         let read = shard.offload.run(move || {
             read_journal_ahead(&cold, &scans);
-            for (scan, found) in scans.iter().zip(&mut results) {
-                scan_volumes(&cold, scan, backfilled, found)?;
+            for ((scan, found), is_open) in scans.iter().zip(&mut results).zip(is_open) {
+                if is_open {
+                    scan_volumes(&cold, scan, backfilled, found)?;
+                }
             }
             Ok(results)
         });
@@ -54,12 +61,16 @@ impl Replica {
 
 /// A child can be backdated, so a volume's times bound its children only from above.
 fn overlaps(volume: &Volume, scan: &ChildScan) -> bool {
-    let Interval { first, last, last_ms, .. } = volume.facts().interval;
-    // Journal blocks have no time, but each lies in the volume of its log index.
-    let has_steps = scan.after.index <= last.0 && first.0 <= scan.before.index;
     scan.after < scan.before
-        && scan.after.at.0 <= last_ms.0
-        && (has_steps || scan.parent != Parent::JOURNAL)
+        && begins_by_end(scan, volume)
+        && (scan.parent != Parent::JOURNAL || volume.facts().interval.first.0 <= scan.before.index)
+}
+
+/// Whether a scan begins no later than a volume ends. If not, that holds for all older volumes too.
+fn begins_by_end(scan: &ChildScan, volume: &Volume) -> bool {
+    let Interval { last, last_ms, .. } = volume.facts().interval;
+    // Journal blocks have no time, but each lies in the volume of its log index.
+    scan.after.at.0 <= last_ms.0 && (scan.parent != Parent::JOURNAL || scan.after.index <= last.0)
 }
 
 /// Whether a scan ends before an archivable family's first child in a volume. Those children have

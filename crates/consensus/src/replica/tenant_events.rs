@@ -100,8 +100,7 @@ impl Replica {
                     Some(ListedEvent { account, event, may_be_dated: *may_be_dated })
                 }
                 Source::Stored(key) => {
-                    let (_, event) = ledger.reports(key..=key, window).rows.pop()?;
-                    Some(ListedEvent::new((key.account, event)))
+                    Some(ListedEvent::new((key.account, ledger.recent_report(key)?)))
                 }
                 Source::Reference => {
                     let credit = credit_before(position)?;

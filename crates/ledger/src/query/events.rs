@@ -53,6 +53,13 @@ impl Ledger {
         }))
     }
 
+    /// One event, if it is in memory.
+    #[must_use]
+    pub fn recent_report(&self, key: EventKey) -> Option<Event> {
+        let (_, stored) = self.recent.events_in(key..=key).next()?;
+        Some(self.recent_event(key, stored))
+    }
+
     #[must_use]
     pub fn event_of(&self, posting: &Posting) -> (EventPlace, Event) {
         let what = self.products.posted(posting, posting.transfer(self.books.shard)).into();

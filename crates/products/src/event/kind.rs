@@ -256,7 +256,8 @@ pub struct WholeEvent {
 
 impl EventKind {
     pub(crate) fn encode(self) -> Vec<u8> {
-        let mut what = Vec::with_capacity(32);
+        // Room for a posting, which is the most frequent event.
+        let mut what = Vec::with_capacity(64);
         codec::put_hot(&self, &mut what);
         what
     }

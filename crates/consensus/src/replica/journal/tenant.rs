@@ -5,8 +5,8 @@ mod bulk;
 use std::collections::BTreeSet;
 
 use ledger::{
-    BookedJournal, BookedLeg, Child, ChildScan, Currency, Direction, JournalBlock, Parent, Posting,
-    Sequence, TenantId, TransferId,
+    BookedJournal, BookedLeg, BookedSide, Child, ChildScan, Currency, Direction, JournalBlock,
+    Parent, Posting, Sequence, TenantId, TransferId,
 };
 
 use super::BLOCKS_AT_ONCE_MAX;
@@ -42,6 +42,12 @@ struct Query<T> {
 }
 
 impl<T> Query<T> {
+    /// Many journals have only system accounts, such as that of a share which leaves its envelope's shard.
+    fn may_have_rows(&self, journal: &BookedJournal) -> bool {
+        let is_own = |side: &BookedSide| side.owner() == Some(self.tenant);
+        journal.legs.iter().any(|leg| is_own(&leg.debit) || is_own(&leg.credit))
+    }
+
     fn rows(&self, journal: &BookedJournal) -> impl Iterator<Item = Row<T>> {
         let (after, before) = self.bounds;
         let legs = journal.legs.iter().flat_map(|leg| [leg, leg]);
@@ -53,20 +59,26 @@ impl<T> Query<T> {
             .filter(move |(sequence, ..)| after < *sequence && *sequence < before)
     }
 
-    /// A pointer's targets that can have rows within the bounds, in the order of the read.
-    fn targets(&self, pointer: &Child) -> Vec<Target> {
+    /// The pointers' targets that can have rows within the bounds, in the order of the read.
+    fn targets(&self, pointers: &[Child]) -> Vec<Target> {
+        let mut targets = Vec::with_capacity(pointers.len());
+        pointers.iter().for_each(|pointer| self.add_targets(pointer, &mut targets));
+        targets
+    }
+
+    fn add_targets(&self, pointer: &Child, targets: &mut Vec<Target>) {
         let (Sequence { at, index, .. }, (after, before)) = (pointer.sequence, self.bounds);
         let start = |position| Sequence::of_journal(at, (index, position));
-        let starts: Vec<Sequence> = JournalBlock::positions(pointer).map(start).collect();
-        if starts.is_empty() {
-            return vec![Target::Line(pointer.sequence)];
+        let starts = || JournalBlock::positions(pointer).map(start);
+        if starts().next().is_none() {
+            return targets.push(Target::Line(pointer.sequence));
         }
-        let passed = starts.partition_point(|start| *start <= after).saturating_sub(1);
-        let within = starts.into_iter().skip(passed).filter(|start| *start < before);
-        let targets = within.map(|start| Target::Block(start.journal()));
-        match self.direction {
-            Direction::OldestFirst => targets.collect(),
-            Direction::NewestFirst => targets.rev().collect(),
+        let passed = starts().take_while(|start| *start <= after).count().saturating_sub(1);
+        let within = starts().skip(passed).filter(|start| *start < before);
+        let first = targets.len();
+        targets.extend(within.map(|start| Target::Block(start.journal())));
+        if self.direction == Direction::NewestFirst {
+            targets.split_at_mut(first).1.reverse();
         }
     }
 }
@@ -149,11 +161,11 @@ impl Replica {
         let (mut rows, mut round) = (Vec::new(), FIRST_ROUND);
         loop {
             let pointers = self.pointers(query, scan).await?;
-            let targets: Vec<Target> = pointers.iter().flat_map(|it| query.targets(it)).collect();
+            let targets = query.targets(&pointers);
             let mut left = targets.as_slice();
             while !left.is_empty() && rows.len() < query.limit {
                 let (next, later) = left.split_at(round.min(left.len()));
-                rows.extend(self.rows_of(query, next).await?);
+                self.add_rows(query, next, &mut rows).await?;
                 (left, round) = (later, round.saturating_mul(2).min(BLOCKS_AT_ONCE_MAX.into()));
             }
             if rows.len() >= query.limit || pointers.len() < scan.limit.into() {
@@ -177,11 +189,12 @@ impl Replica {
         Ok(pointers)
     }
 
-    async fn rows_of<T>(
+    async fn add_rows<T>(
         &self,
         query: &Query<T>,
         targets: &[Target],
-    ) -> Result<Vec<Row<T>>, ReadError> {
+        rows: &mut Vec<Row<T>>,
+    ) -> Result<(), ReadError> {
         let (mut scans, mut lines, mut names) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for target in targets {
             match *target {
@@ -193,17 +206,23 @@ impl Replica {
                 }
             }
         }
-        let mut rows = Vec::new();
+        let first = rows.len();
         for block in self.scan_blocks(&scans).await? {
-            rows.extend(self.decode(&block)?.iter().flat_map(|journal| query.rows(journal)));
+            let visited = block.visit(self.shard(), |journal| {
+                if query.may_have_rows(journal) {
+                    rows.extend(query.rows(journal));
+                }
+            });
+            visited.map_err(|error| self.corrupt(error))?;
         }
         for journal in self.backfilled_journals(&names).await?.values() {
             rows.extend(query.rows(journal).filter(|(sequence, ..)| lines.contains(sequence)));
         }
-        rows.sort_by_key(|(sequence, ..)| *sequence);
+        let added = rows.split_at_mut(first).1;
+        added.sort_by_key(|(sequence, ..)| *sequence);
         if query.direction == Direction::NewestFirst {
-            rows.reverse();
+            added.reverse();
         }
-        Ok(rows)
+        Ok(())
     }
 }

@@ -95,14 +95,27 @@ impl JournalBlock {
     }
 
     pub fn journals(&self, shard: u16) -> Result<Vec<BookedJournal>, Corrupt> {
-        let (mut rest, mut journals) = (self.bytes(), Vec::new());
-        let at = take(&mut rest)?;
-        while !rest.is_empty() {
-            let (position, kind, reverses, legs) = take(&mut rest)?;
-            let id = TransferId { shard, index: self.index, position };
-            journals.push(BookedJournal { id, at, kind, reverses, legs });
-        }
+        let mut journals = Vec::new();
+        self.visit(shard, |journal| journals.push(journal.clone()))?;
         Ok(journals)
+    }
+
+    /// Shows each of [`Self::journals`] in turn, in one buffer.
+    pub fn visit(&self, shard: u16, mut each: impl FnMut(&BookedJournal)) -> Result<(), Corrupt> {
+        let mut rest = self.bytes();
+        let (id, at) = (TransferId { shard, index: self.index, position: 0 }, take(&mut rest)?);
+        let (kind, legs) = (JournalKind::Transfer, Vec::with_capacity(1));
+        let mut journal = BookedJournal { id, at, kind, reverses: None, legs };
+        while !rest.is_empty() {
+            let legs: u64;
+            (journal.id.position, journal.kind, journal.reverses, legs) = take(&mut rest)?;
+            journal.legs.clear();
+            for _ in 0..legs {
+                journal.legs.push(take(&mut rest)?);
+            }
+            each(&journal);
+        }
+        Ok(())
     }
 }
 

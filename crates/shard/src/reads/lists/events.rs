@@ -44,7 +44,8 @@ impl Events {
         };
 
         let shown = events.rows.iter_mut().map(|(_, it)| (it.account, &mut it.event));
-        let objects = text::of_events(replica, shown);
+        let objects: Vec<_> = text::of_events(replica, shown);
+        let objects = objects.into_iter().filter(replica.may_be_annotated()).collect();
         let annotations = Annotations(replica.annotations(list.tenant, objects).await?);
         let dated = events.rows.iter().filter(|(_, it)| it.may_be_dated);
         let dated: Vec<_> =

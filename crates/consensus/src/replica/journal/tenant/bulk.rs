@@ -85,7 +85,7 @@ impl Replica {
         let (mut page, mut read) = (Page { tenant, after, rows, ambiguous: Vec::new() }, 0);
         let has_more = 'page: loop {
             let pointers = self.nearest_pointers(tenant, scan).await?;
-            let targets: Vec<Target> = pointers.iter().flat_map(|it| query.targets(it)).collect();
+            let targets = query.targets(&pointers);
             let mut left = targets.as_slice();
             while !left.is_empty() {
                 let (next, later) = left.split_at(page.next_round(read).min(left.len()));
