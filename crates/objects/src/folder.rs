@@ -81,17 +81,17 @@ impl Folder {
         dirs.try_for_each(|dir| File::open(dir)?.sync_all())
     }
 
-    /// Adds the root's permissions to a folder's, and its read permissions to a file's. This fails
-    /// for another user's files, and on a file system whose mount sets the permissions.
+    /// Adds the root's permissions for owner and group to a folder's, and their read permissions to a file's. Other users get none,
+    /// because a plain `mkdir` lets them in. This fails for another user's files, and on a file system whose mount sets the permissions.
     fn share(&self, path: &Path) {
         let Ok([root, own]) = fs::metadata(&self.root).and_then(|it| Ok([it, path.metadata()?]))
         else {
             return;
         };
-        let wanted = root.mode() & if own.is_dir() { 0o777 } else { 0o444 };
-        if self.is_shared && own.mode() & wanted != wanted {
-            let mode = Permissions::from_mode(own.mode() & 0o777 | wanted);
-            let _not_ours = fs::set_permissions(path, mode);
+        let passed_on = root.mode() & if own.is_dir() { 0o770 } else { 0o440 };
+        let wanted = own.mode() & 0o770 | passed_on;
+        if self.is_shared && own.mode() & 0o777 != wanted {
+            let _not_ours = fs::set_permissions(path, Permissions::from_mode(wanted));
         }
     }
 

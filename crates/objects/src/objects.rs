@@ -56,8 +56,8 @@ impl Objects {
         Ok(Self { location: location.clone(), backend })
     }
 
-    /// For a folder that several users share: what is written there gets the folder's own
-    /// permissions and group, whatever the process's umask.
+    /// For a folder that several users share: what is written there gets the folder's group, and its
+    /// permissions for owner and group, whatever the process's umask.
     #[must_use]
     pub fn shared(mut self) -> Self {
         if let Backend::Folder(folder) = &mut self.backend {

@@ -263,10 +263,10 @@ fn a_webhook_goes_on_once_the_object_with_its_last_event_is_given_up() {
 }
 
 #[test]
-fn objects_get_the_folders_permissions() {
+fn objects_get_the_folders_permissions_but_none_for_other_users() {
     let folder = tempfile::tempdir().unwrap();
     let set_mode = |path: &Path, mode| fs::set_permissions(path, fs::Permissions::from_mode(mode));
-    set_mode(folder.path(), 0o770).unwrap();
+    set_mode(folder.path(), 0o775).unwrap();
     let (mut cluster, _) = start(folder.path(), 1);
     cluster.json("clock advance 3d");
     until_archived(&cluster);
@@ -275,9 +275,9 @@ fn objects_get_the_folders_permissions() {
     let modes = || paths.each_ref().map(|it| it.metadata().unwrap().permissions().mode() & 0o777);
     assert_eq!(modes(), [0o640, 0o770, 0o640]);
 
-    // As release 0.4.0 left them.
+    // As earlier releases left them.
     cluster.kill_node(1);
-    paths.iter().zip([0o600, 0o700, 0o600]).for_each(|(path, mode)| set_mode(path, mode).unwrap());
+    paths.iter().zip([0o600, 0o705, 0o644]).for_each(|(path, mode)| set_mode(path, mode).unwrap());
     cluster.start_node(1);
     until("earlier objects are shared", || (modes() == [0o640, 0o770, 0o640]).then_some(()));
 }
