@@ -17,8 +17,11 @@ const KEY_ID_CHARS_MAX: usize = 64;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// Address to listen on, as `HOST:PORT`. It serves plain HTTP.
+    /// Address to listen on, as `HOST:PORT`. It serves plain HTTP, so any address but loopback needs `plaintext`.
     pub(crate) listen: String,
+    /// Allow `listen` off loopback, where the network to the TLS proxy is trusted.
+    #[serde(default)]
+    plaintext: bool,
     /// Where merchants and the cluster's nodes reach the listener, as `https://HOST` with an optional port.
     pub(crate) url: String,
     /// The cluster's topology file. Its `[callbacks]` decides where notifications may go, and through which proxy.
@@ -72,6 +75,13 @@ impl Config {
         if !app::outbound::is_origin(&self.url) {
             return Err(format!("`url` is {:?}; write https://HOST, without a path", self.url));
         }
+        if !self.plaintext && !app::outbound::is_loopback(&format!("http://{}", self.listen)) {
+            return Err(format!(
+                "`listen` is {:?}, where orders would cross the network unencrypted; listen on loopback beside the TLS proxy, \
+                 or set `plaintext = true`",
+                self.listen
+            ));
+        }
         check_id("public_key_id", &self.public_key_id, KEY_ID_CHARS_MAX)?;
         let mut seen = BTreeSet::new();
         for MerchantSpec { mchid, appid, serial_no, .. } in &self.merchants {
@@ -114,4 +124,20 @@ fn check_id(key: &str, id: &str, chars_max: usize) -> Result<(), String> {
         return Ok(());
     }
     Err(format!("`{key}` is {id:?}; use 1 to {chars_max} letters, digits or `_`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn plain_http_stays_on_loopback_unless_it_is_allowed() {
+        let check = |listener: &str| {
+            let rest = "url = 'https://pay.example'\ntopology = ''\nprivate_key = ''\npublic_key_id = 'K'\nmerchants = []";
+            toml::from_str::<Config>(&format!("{listener}\n{rest}")).unwrap().check()
+        };
+        assert!(check("listen = '0.0.0.0:7500'").unwrap_err().contains("unencrypted"));
+        assert_eq!(check("listen = '0.0.0.0:7500'\nplaintext = true"), Ok(()));
+        assert_eq!(check("listen = '[::1]:7500'"), Ok(()));
+    }
 }
