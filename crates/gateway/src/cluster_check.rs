@@ -180,6 +180,7 @@ impl ClusterCheck {
         let stored = stored(status);
         stored.check_day_offset(DayOffset::current())?;
         stored.check_has_passwords(&self.settings)?;
+        stored.check_has_risk_hook(&self.settings, &self.accepted)?;
         Ok(stored.merged(&self.settings, &self.accepted)? != stored)
     }
 }

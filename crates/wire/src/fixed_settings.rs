@@ -20,6 +20,9 @@ const API_KEYS: &str = "api_keys";
 /// The secrets under which passwords may be stored. Nothing tells which of them are still needed, so none is ever dropped.
 pub const PASSWORDS_SECRET: &str = "passwords.secret";
 
+/// Present once a process has had a risk hook, and [`ABSENT`] once its removal was accepted.
+pub const RISK_HOOK: &str = "risk";
+
 /// What precedes each secret's fingerprint.
 const FINGERPRINT: &str = "fingerprint:";
 
@@ -130,6 +133,25 @@ impl FixedSettings {
         }
     }
 
+    /// Checks that a gateway has not left out `[risk]` by mistake, as with an old copy of the topology.
+    ///
+    /// # Errors
+    /// When this record has a risk hook, and neither the gateway's settings nor its accepted changes mention one.
+    pub fn check_has_risk_hook(
+        &self,
+        gateway: &Self,
+        accepted: &Self,
+    ) -> Result<(), ChangedSetting> {
+        let is_decided = gateway.0.contains_key(RISK_HOOK) || accepted.0.contains_key(RISK_HOOK);
+        match self.0.get(RISK_HOOK) {
+            Some(stored) if stored != ABSENT && !is_decided && !self.is_drill() => {
+                let (key, configured) = (RISK_HOOK.to_owned(), ABSENT.to_owned());
+                Err(ChangedSetting { key, stored: stored.clone(), configured })
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// A setting in which a node's record differs from the cluster's, which is `self`.
     #[must_use]
     pub fn difference(&self, node: &Self) -> Option<ChangedSetting> {
@@ -138,9 +160,11 @@ impl FixedSettings {
             stored: self.is_drill().to_string(),
             configured: node.is_drill().to_string(),
         });
+        // Only gateways call the risk hook.
+        let risk_hook = node.clone().into_iter().filter(|(key, _)| key == RISK_HOOK).collect();
         drill
             .or_else(|| self.check_day_offset(node.day_offset()).err())
-            .or_else(|| self.merged(node, &Self::default()).err())
+            .or_else(|| self.merged(node, &risk_hook).err())
     }
 }
 
@@ -161,6 +185,9 @@ impl ChangedSetting {
                 "a secret is missing; list it in `callbacks.also_accept`, or in `callbacks.retired` if it is replaced",
                 "receivers that have only its keys would refuse every webhook",
             ),
+            Some(RISK_HOOK) => {
+                ("put `[risk]` back", "this gateway would pay without asking the risk engine")
+            }
             Some(DRILL) => return "a drill takes no new node, since that would call banks".into(),
             _ => {
                 return format!(

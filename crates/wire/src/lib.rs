@@ -45,5 +45,5 @@ pub use admin_error::AdminError;
 pub use envelope_view::EnvelopeView;
 pub use erased::{Encoded, Streamed, Unary};
 pub use failure::Failure;
-pub use fixed_settings::{ChangedSetting, FixedSettings, PASSWORDS_SECRET};
+pub use fixed_settings::{ChangedSetting, FixedSettings, PASSWORDS_SECRET, RISK_HOOK};
 pub use reply::Reply;

@@ -133,6 +133,21 @@ fn a_secret_that_only_gateways_have_is_guarded_too() {
 }
 
 #[test]
+fn a_gateway_without_the_clusters_risk_hook_is_refused_until_that_is_accepted() {
+    let hook = format!("\n[risk]\nurl = \"http://{}/\"\notherwise = \"allow\"\n", free());
+    let mut cluster = Cluster::builder().config(&hook).start();
+    cluster.introduced();
+    cluster.stop_gateway();
+    cluster.edit_topology("edited.toml", &[(&hook, "")]);
+    assert_refused(&cluster, EDITED_GATEWAY, CONFIG, "risk=absent");
+
+    let accepting = "accept_changes = [\"risk=absent\"]\nshards = 1";
+    cluster.edit_topology("cluster.toml", &[(&hook, ""), ("shards = 1", accepting)]);
+    cluster.start_gateway();
+    cluster.json(&payment(&cluster));
+}
+
+#[test]
 fn a_new_node_with_other_banks_gets_no_replica() {
     let mut cluster = with_bank_and_secrets();
     payment(&cluster);

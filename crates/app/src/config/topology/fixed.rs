@@ -1,12 +1,12 @@
 //! Which settings of a topology its stored data depends on.
 
 use access::MacKey;
-use wire::{FixedSettings, PASSWORDS_SECRET};
+use wire::{FixedSettings, PASSWORDS_SECRET, RISK_HOOK};
 
 use super::Topology;
 
 impl Topology {
-    /// The banks' names and numbers, and the fingerprints of the secrets that this machine can read.
+    /// The banks' names and numbers, the fingerprints of the secrets that this machine can read, and whether there is a risk hook.
     #[must_use]
     pub fn fixed_settings(&self) -> FixedSettings {
         let banks = self.banks.iter().flat_map(|bank| {
@@ -31,12 +31,21 @@ impl Topology {
         let secrets = secrets.into_iter().filter_map(|(key, fingerprints)| {
             Some((key.to_owned(), FixedSettings::secrets(fingerprints?.into_iter())))
         });
-        banks.chain(secrets).collect()
+        banks.chain(secrets).chain(self.risk_hook()).collect()
     }
 
+    fn risk_hook(&self) -> Option<(String, String)> {
+        self.risk.as_ref().map(|_| (RISK_HOOK.to_owned(), "present".to_owned()))
+    }
+
+    /// Adding a risk hook is always accepted.
     #[must_use]
     pub fn accepted_changes(&self) -> FixedSettings {
-        self.accept_changes.iter().filter_map(|entry| parse(entry)).collect()
+        self.accept_changes
+            .iter()
+            .filter_map(|entry| parse(entry))
+            .chain(self.risk_hook())
+            .collect()
     }
 
     pub(super) fn wrong_accepted_changes(&self) -> impl Iterator<Item = String> {
@@ -52,6 +61,6 @@ impl Topology {
 fn parse(entry: &str) -> Option<(String, String)> {
     let (key, value) = entry.split_once('=')?;
     let can_change = key.starts_with("banks.")
-        || matches!(key, "passwords.secret_for_owners" | "callbacks.secret");
+        || matches!(key, "passwords.secret_for_owners" | "callbacks.secret" | RISK_HOOK);
     can_change.then(|| (key.to_owned(), value.to_owned()))
 }
