@@ -161,7 +161,16 @@ impl Head<'_> {
         let sender = Some(grant.sender());
         let (deadline, signature) = (deadline::of_call(self.metadata), grant.signature().cloned());
         let moved_aliases = grant.moved_aliases();
-        Caller { deadline, trace, proof, operator, sender, signature, moved_aliases }
+        Caller {
+            deadline,
+            trace,
+            proof,
+            operator,
+            sender,
+            signature,
+            moved_aliases,
+            is_bulk: false,
+        }
     }
 
     /// The full name of the method that takes the call's message.

@@ -11,7 +11,7 @@ use wire::limits::{BATCH_READS_MAX, BATCH_REQUESTS_MAX};
 use wire::proto::v1;
 use wire::{Failure, status};
 
-use crate::auth::Access;
+use crate::auth::{Access, Grant};
 use crate::cluster_check::Findings;
 use crate::directory::Follower;
 use crate::leases::Leases;
@@ -22,7 +22,7 @@ use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::trial_balance::Reporter;
-use crate::write::{Router, Writer, Written};
+use crate::write::{Caller, Router, Writer, Written};
 
 /// The state behind the public services. Each service is implemented on it.
 #[derive(Debug)]
@@ -75,7 +75,17 @@ impl Api {
     /// Like [`Self::one`], for a method that looks at the error.
     pub(crate) async fn write_one<T: ToIntent>(&self, call: Request<T>) -> Written {
         let (grant, caller) = self.authorize_write(&call)?;
-        let intent = grant.read(call.get_ref())?;
+        self.write_authorized(&grant, call.get_ref(), caller).await
+    }
+
+    /// Carries out a request that needs no step but its own.
+    pub(crate) async fn write_authorized(
+        &self,
+        grant: &Grant,
+        asked: &impl ToIntent,
+        caller: Caller,
+    ) -> Written {
+        let intent = grant.read(asked)?;
         self.router.take_turn(grant.tenant, priority::of(&intent.request.command)).await?;
         self.writer.write(Ok(intent), caller).await
     }

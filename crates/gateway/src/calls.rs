@@ -1,7 +1,9 @@
-//! The requests of a batch or a frame that are calls of their own: sends, and requests with a signature.
+//! The requests of a batch or a frame that are calls of their own: sends, [batched] calls, and requests with a signature.
 //!
-//! A send may take several steps, and a signature belongs to one caller. So each goes the way of a single call, beside the rest of
-//! its batch. They still share the frames to the leaders, and the requests to the risk engine.
+//! A send or a batched call may take several steps, and a signature belongs to one caller. So each goes the way of a single call,
+//! beside the rest of its batch. They still share the frames to the leaders, and the requests to the risk engine.
+
+mod batched;
 
 use std::sync::LazyLock;
 
@@ -9,7 +11,8 @@ use futures::future::{BoxFuture, OptionFuture, ready};
 use futures::{FutureExt, StreamExt, stream};
 use group_commit::{Lane, Priority};
 use tonic::Status;
-use wire::convert::{Refusal, invalid};
+use transcode::SentAmount;
+use wire::convert::{Refusal, ViolationBudget, invalid};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 use wire::session::Request;
@@ -19,7 +22,6 @@ use wire::{Failure, Unary, status};
 
 use crate::api::Api;
 use crate::auth::Grant;
-use crate::priority::GATHERED_MAX;
 use crate::turnstile::{SIGNED_CALL, SINGLE_CALL, Shed};
 use crate::write::{Caller, WriteError, Written};
 
@@ -32,8 +34,14 @@ static SHED: LazyLock<v1::Outcome> =
 
 #[derive(Debug)]
 pub enum OwnCall {
-    /// `create_envelope` or `signed`, as gRPC has them.
+    /// `create_envelope`, `call` or `signed`, as gRPC has them.
     Item(Command),
+    /// A refund whose JSON names a currency, which must be that of its charge.
+    Refund {
+        command: Command,
+        charge: String,
+        amount: Box<SentAmount>,
+    },
     /// A request that was signed as the body of an HTTP call.
     Signed {
         command: Command,
@@ -83,14 +91,19 @@ impl OwnCall {
     #[inline]
     pub(crate) fn of(request: &mut Request) -> Option<Self> {
         let Request::Message(request) = request else { return None };
-        let is_call =
-            |it: &mut Command| matches!(it, Command::CreateEnvelope(_) | Command::Signed(_));
+        let is_call = |it: &mut Command| {
+            matches!(it, Command::CreateEnvelope(_) | Command::Signed(_) | Command::Call(_))
+        };
         request.command.take_if(is_call).map(Self::Item)
     }
 
     /// Its priority and its cost at the turnstile.
     fn weight(&self) -> (Priority, usize) {
         let (is_send, cost) = match self {
+            // It passes at once, and its method then ranks it as it ranks a single call.
+            Self::Item(Command::Call(_)) | Self::Refund { .. } => {
+                return (Priority::Merchant, SINGLE_CALL);
+            }
             Self::Item(Command::Signed(signed)) => {
                 (signed.method == v1::CreateEnvelopeRequest::PATH, SIGNED_CALL)
             }
@@ -108,28 +121,32 @@ impl OwnCall {
     /// # Errors
     /// If a batch does not take the method, or the bytes are not its request.
     pub fn command(method: &str, request: &[u8]) -> Result<Command, Refusal> {
-        let command = match method {
-            v1::TransferRequest::PATH => Incoming::read(request).map(Command::Transfer),
-            v1::MultiTransferRequest::PATH => Incoming::read(request).map(Command::MultiTransfer),
-            v1::PlaceHoldRequest::PATH => Incoming::read(request).map(Command::PlaceHold),
+        match method {
+            v1::TransferRequest::PATH => read_request(request).map(Command::Transfer),
+            v1::MultiTransferRequest::PATH => read_request(request).map(Command::MultiTransfer),
+            v1::PlaceHoldRequest::PATH => read_request(request).map(Command::PlaceHold),
             v1::CreateEnvelopeRequest::PATH => {
-                Incoming::read(request).map(Box::new).map(Command::CreateEnvelope)
+                read_request(request).map(Box::new).map(Command::CreateEnvelope)
             }
             other => {
                 let expected = "a transfer, a multi-leg transfer, a hold or an envelope, or make a single call";
-                return Err(Refusal::field(
+                Err(Refusal::field(
                     "method",
                     invalid::text(other, "cannot be signed in a batch", expected),
-                ));
+                ))
             }
-        };
-        command.map_err(|why| match why {
-            Unreadable::Malformed(why) => {
-                Refusal::field("request", format!("is not a request of the method: {why}"))
-            }
-            Unreadable::Refused(refusal) => refusal,
-        })
+        }
     }
+}
+
+/// Decodes the request inside an item, with the checks and bounds of a single call.
+fn read_request<T: Incoming>(request: &[u8]) -> Result<T, Refusal> {
+    T::read(request).map_err(|why| match why {
+        Unreadable::Malformed(why) => {
+            Refusal::field("request", format!("is not a request of the method: {why}"))
+        }
+        Unreadable::Refused(refusal) => refusal,
+    })
 }
 
 impl Api {
@@ -144,47 +161,36 @@ impl Api {
             return Box::pin(ready(Vec::new()));
         }
         let admitted = grant.charge(calls.0.len());
-        let highest = if calls.0.len() > GATHERED_MAX { Priority::Bulk } else { Priority::Payment };
         // All take their places at once, so that batches are served one after another and not side by side.
         let queued = calls.0.into_iter().enumerate().map(|(number, (place, call))| {
             let (priority, cost) = call.weight();
-            let lane = Lane::new(priority.max(highest), grant.tenant.0);
+            let lane =
+                Lane::new(if caller.is_bulk { Priority::Bulk } else { priority }, grant.tenant.0);
             let turn = (number < admitted).then(|| self.router.turnstile.pass(lane, cost));
             async move {
-                let opened = match OptionFuture::from(turn).await {
-                    Some(Ok(())) => self.open_call(call, lane.priority, grant),
+                let written = match OptionFuture::from(turn).await {
+                    // Boxed, so that a call that waits for its turn takes little memory.
+                    Some(Ok(())) => {
+                        Box::pin(self.run_call(call, lane.priority, grant, caller)).await
+                    }
                     Some(Err(Shed)) => {
                         self.router.meter().shed(lane.priority, 1);
                         return (place, SHED.clone());
                     }
                     None => Err(Failure::RateLimited.into()),
                 };
-                // Boxed, so that a call that waits for its turn takes little memory.
-                Box::pin(self.outcome_of(place, opened, caller)).await
+                (place, outcome_of(written))
             }
         });
-        let outcomes = stream::iter(Vec::from_iter(queued)).buffer_unordered(AT_ONCE).collect();
+        let mut violations = ViolationBudget::default();
+        let outcomes = stream::iter(Vec::from_iter(queued))
+            .buffer_unordered(AT_ONCE)
+            .map(move |(place, outcome)| (place, violations.bound_outcome(outcome)))
+            .collect();
         Box::pin(outcomes.map(|mut outcomes: Vec<(usize, v1::Outcome)>| {
             outcomes.sort_unstable_by_key(|(place, _)| *place);
             outcomes
         }))
-    }
-
-    async fn outcome_of(
-        &self,
-        place: usize,
-        opened: Result<(Command, Grant), WriteError>,
-        caller: &Caller,
-    ) -> (usize, v1::Outcome) {
-        let written = match opened {
-            Ok((command, grant)) => self.run_call(command, &grant, caller).await,
-            Err(error) => Err(error),
-        };
-        let outcome = match written {
-            Ok(posted) => v1::Outcome { result: Some(v1::outcome::Result::Posted(posted)) },
-            Err(error) => v1::Outcome::from(&Status::from(error)),
-        };
-        (place, outcome)
     }
 
     /// A call's request, and its grant with the signature. Under overload nothing is verified.
@@ -214,7 +220,9 @@ impl Api {
                 )
             }
             OwnCall::Refused(refusal) => return Err(refusal.into()),
-            OwnCall::Item(command) => return Ok((admit(command)?, grant.clone())),
+            OwnCall::Item(command) | OwnCall::Refund { command, .. } => {
+                return Ok((admit(command)?, grant.clone()));
+            }
             OwnCall::Signed { command, signature, call, idempotency_key, body } => (
                 admit(command)?,
                 self.verify_signature(&signature, &call, &idempotency_key, body.as_bytes())?,
@@ -223,13 +231,32 @@ impl Api {
         Ok((command, grant.clone().with_signature(signature)))
     }
 
-    async fn run_call(&self, command: Command, grant: &Grant, caller: &Caller) -> Written {
+    async fn run_call(
+        &self,
+        call: OwnCall,
+        priority: Priority,
+        grant: &Grant,
+        caller: &Caller,
+    ) -> Written {
+        if let OwnCall::Refund { charge, amount, .. } = &call {
+            amount.check(&Box::pin(self.currency_of_charge(charge, grant, caller)).await?)?;
+        }
+        let (command, grant) = self.open_call(call, priority, grant)?;
         let caller = Caller { signature: grant.signature().cloned(), ..caller.clone() };
         match command {
-            Command::CreateEnvelope(asked) => self.send_envelope(grant, &asked, caller).await,
+            Command::CreateEnvelope(asked) => self.send_envelope(&grant, &asked, caller).await,
+            // Boxed, so that sends do not carry its state.
+            Command::Call(call) => Box::pin(self.run_batched(call, &grant, caller)).await,
             other => {
                 self.writer.write(grant.read(&v1::Request { command: Some(other) }), caller).await
             }
         }
+    }
+}
+
+fn outcome_of(written: Written) -> v1::Outcome {
+    match written {
+        Ok(posted) => v1::Outcome { result: Some(v1::outcome::Result::Posted(posted)) },
+        Err(error) => v1::Outcome::from(&Status::from(error)),
     }
 }

@@ -180,6 +180,7 @@ impl Reader {
             moved_aliases: grant
                 .moved_aliases()
                 .filter(|_| requests.iter().any(|it| matches!(it, Request::Message(_)))),
+            is_bulk: requests.len() > GATHERED_MAX,
         };
         let (id, answers) = (head.id, self.told.clone());
         let calls = Calls::take(&mut requests, OwnCall::of);
@@ -242,11 +243,20 @@ impl Reader {
         if let Some(limit) = limit {
             return self.api.writer.shed_frame(count, priority, limit, caller, way);
         }
-        let needs_reads = wanted.iter().any(Request::needs_reads);
-        let transactions = needs_reads
-            .then(|| Transactions::among(wanted.iter().map(Request::transaction), grant));
-        let requests = read_except(grant, wanted, late);
-        self.api.writer.start_frame(requests, transactions, has_only_claims, caller, way).await;
+        let (writer, grant) = (Arc::clone(&self.api.writer), grant.clone());
+        let start = async move {
+            let needs_reads = wanted.iter().any(Request::needs_reads);
+            let transactions = needs_reads
+                .then(|| Transactions::among(wanted.iter().map(Request::transaction), &grant));
+            let requests = read_except(&grant, wanted, late);
+            writer.start_frame(requests, transactions, has_only_claims, caller, way).await;
+        };
+        // The next frames must not wait for this one's verdicts.
+        if self.api.writer.has_risk_engine() && !has_only_claims {
+            let _goes_on = runtime::spawn(start);
+        } else {
+            start.await;
+        }
     }
 
     /// Ends the session with an error, after everything in flight is answered.

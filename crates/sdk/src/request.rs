@@ -348,7 +348,7 @@ impl Request {
             Command::VoidTransaction(message) => &message.idempotency_key,
             Command::ReverseTransaction(message) => &message.idempotency_key,
             Command::CreateEnvelope(message) => &message.idempotency_key,
-            Command::Signed(_) => unreachable!("a signature is kept beside its command"),
+            Command::Signed(_) | Command::Call(_) => unreachable!("no constructor makes these"),
         }
     }
 
@@ -372,7 +372,7 @@ impl Request {
             Command::VoidTransaction(message) => &mut message.idempotency_key,
             Command::ReverseTransaction(message) => &mut message.idempotency_key,
             Command::CreateEnvelope(message) => &mut message.idempotency_key,
-            Command::Signed(_) => unreachable!("a signature is kept beside its command"),
+            Command::Signed(_) | Command::Call(_) => unreachable!("no constructor makes these"),
         }
     }
 
@@ -422,7 +422,7 @@ impl Request {
             Command::VoidTransaction(message) => Call::of(message),
             Command::ReverseTransaction(message) => Call::of(&**message),
             Command::CreateEnvelope(message) => Call::of(&**message),
-            Command::Signed(_) => unreachable!("a signature is kept beside its command"),
+            Command::Signed(_) | Command::Call(_) => unreachable!("no constructor makes these"),
         }
     }
 

@@ -38,8 +38,10 @@ pub(crate) fn read_nested<'de, D: Deserializer<'de>>(
     message: MessageDescriptor,
     allowed: &[&'static Field],
     from: D,
-) -> Result<DynamicMessage, D::Error> {
-    from.deserialize_map(Object { state: &mut State::default(), message, allowed })
+) -> Result<(DynamicMessage, Vec<SentAmount>), D::Error> {
+    let mut state = State::default();
+    let message = from.deserialize_map(Object { state: &mut state, message, allowed })?;
+    Ok((message, state.amounts))
 }
 
 #[derive(Default)]

@@ -168,17 +168,16 @@ impl Route {
         Ok(Decoded { message, amounts })
     }
 
-    /// Reads the body alone, as an item of a batch. It must have no [`SentAmount`] to check.
+    /// Reads the body alone, as an item of a batch. Also returns the amounts that must be checked.
     ///
     /// # Errors
     /// As [`Self::decode`].
     pub fn decode_item<'de, T: prost::Message + Default, D: Deserializer<'de>>(
         &self,
         from: D,
-    ) -> Result<T, D::Error> {
-        body::read_nested(self.method.input(), &self.body, from)?
-            .transcode_to()
-            .map_err(Error::custom)
+    ) -> Result<(T, Vec<SentAmount>), D::Error> {
+        let (message, amounts) = body::read_nested(self.method.input(), &self.body, from)?;
+        Ok((message.transcode_to().map_err(D::Error::custom)?, amounts))
     }
 
     /// Where the caller sent a field that the method refused: a JSON pointer, or a [`marked`] parameter. `None` for a header.

@@ -5,6 +5,7 @@
 //! straight from the received bytes into the ledger's types, and its outcome is encoded directly,
 //! without an intermediate message. All other requests use the generated types.
 
+mod batched;
 mod frame;
 mod outcomes;
 mod plain;
@@ -12,6 +13,7 @@ mod reads;
 #[cfg(test)]
 mod tests;
 
+pub use batched::{batched, batched_methods};
 pub use frame::{Frame, Request, SubmitBatchRequest};
 pub use outcomes::Outcomes;
 pub use reads::{Query, Read, ReadResult, batch_response};

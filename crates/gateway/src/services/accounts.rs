@@ -96,7 +96,8 @@ impl Payments for Api {
         let only_reads = call.get_ref().requests.is_empty() && !call.get_ref().reads.is_empty();
         let grant =
             if only_reads { self.authenticate(&call) } else { self.authorize_batch(&call) }?;
-        let caller = self.caller(&grant, &call);
+        let is_bulk = call.get_ref().requests.len() > 1;
+        let caller = Caller { is_bulk, ..self.caller(&grant, &call) };
         let (deadline, _traced) = (caller.deadline, caller.trace.clone());
         let SubmitBatchRequest { mut requests, reads } = call.into_inner();
         check_batch_with_reads(requests.len(), reads.len()).map_err(refused)?;

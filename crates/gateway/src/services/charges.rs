@@ -5,11 +5,11 @@ use wire::convert::{charge_by_number, charge_id, charge_name, new_charge, refund
 use wire::proto::v1;
 use wire::proto::v1::charges_server::Charges;
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
 use crate::priority;
 use crate::reads::ReadOptions;
-use crate::write::Caller;
+use crate::write::{Caller, Written};
 
 impl Api {
     pub(crate) async fn create_charge(
@@ -30,12 +30,20 @@ impl Api {
         self.check_merchant("merchant_account", &make, caller.deadline).await?;
         Ok(self.writer.write(Ok(make), caller).await?)
     }
+
+    pub(crate) async fn pay_named_charge(
+        &self,
+        grant: &Grant,
+        asked: &v1::PayChargeRequest,
+        caller: Caller,
+    ) -> Written {
+        Ok(naming(&asked.name, self.write_authorized(grant, asked, caller).await?))
+    }
 }
 
 /// Names the charge in an outcome, so that HTTP returns it too.
-fn naming(name: &str, mut posted: Response<v1::Posted>) -> Response<v1::Posted> {
-    posted.get_mut().resource = charge_id("name", name).map(charge_name).unwrap_or_default();
-    posted
+fn naming(name: &str, posted: v1::Posted) -> v1::Posted {
+    v1::Posted { resource: charge_id("name", name).map(charge_name).unwrap_or_default(), ..posted }
 }
 
 #[tonic::async_trait]
@@ -52,8 +60,8 @@ impl Charges for Api {
         &self,
         call: Request<v1::PayChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let name = call.get_ref().name.clone();
-        Ok(naming(&name, self.one(call).await?))
+        let (grant, caller) = self.authorize_write(&call)?;
+        respond(self.pay_named_charge(&grant, call.get_ref(), caller).await)
     }
 
     async fn collect_charge(
@@ -103,7 +111,7 @@ impl Charges for Api {
         call: Request<v1::SettleChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let name = call.get_ref().name.clone();
-        Ok(naming(&name, self.one(call).await?))
+        Ok(Response::new(naming(&name, self.write_one(call).await?)))
     }
 
     async fn submit_payroll(

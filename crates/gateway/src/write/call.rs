@@ -119,6 +119,8 @@ pub struct Caller {
     pub signature: Option<SignedCall>,
     /// Filled while the call's requests are read. `None` if none of them can name a moved alias.
     pub moved_aliases: Option<Arc<MovedAliases>>,
+    /// Whether it is part of a batch, and so ranks as bulk work.
+    pub is_bulk: bool,
 }
 
 /// The kind of caller that sends a request.
@@ -181,6 +183,7 @@ impl From<Instant> for Caller {
             sender: None,
             signature: None,
             moved_aliases: None,
+            is_bulk: false,
         }
     }
 }

@@ -140,6 +140,10 @@ impl Writer {
         self.router.submit(caller, requests.into_iter().map(|it| self.with_tags(it)), way, is_bulk);
     }
 
+    pub(crate) const fn has_risk_engine(&self) -> bool {
+        self.risk.is_some()
+    }
+
     /// Refuses a whole frame. Under overload that must be cheap, so its requests are not even read.
     pub(crate) fn shed_frame(
         &self,

@@ -178,7 +178,8 @@ impl Router {
         requests: impl ExactSizeIterator<Item = Result<Intent, Halt>>,
     ) -> oneshot::Receiver<Finished> {
         let (to, finished) = oneshot::channel();
-        self.submit(caller.into(), requests, Way::Once(to), false);
+        let caller @ Caller { is_bulk, .. } = caller.into();
+        self.submit(caller, requests, Way::Once(to), is_bulk);
         finished
     }
 

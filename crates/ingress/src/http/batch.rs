@@ -13,7 +13,8 @@ use actix_web::{FromRequest, HttpRequest, HttpResponse};
 use futures::future::join;
 use futures::{StreamExt, stream};
 use gateway::{
-    Api, Calls, Halt, OwnCall, TenantPermit, TenantPool, Transactions, check_batch_with_reads,
+    Api, Caller, Calls, Halt, OwnCall, TenantPermit, TenantPool, Transactions,
+    check_batch_with_reads,
 };
 use serde::{Deserialize, Serialize};
 use transcode::strict::{self, Bounded, object};
@@ -26,10 +27,11 @@ use wire::proto::v1::request::Command;
 use wire::status::{DecodedStatus, GatewayLimit, exceeded};
 
 use super::amounts::AmountError;
-use super::batch_reads::{Read, ReadResult};
-use super::batch_transactions::{
-    CreateEnvelope, CreateTransaction, PostTransaction, ReverseTransaction, VoidTransaction,
+use super::batch_items::{
+    CollectCharge, CreateCharge, CreateEnvelope, CreateRepayment, CreateTransaction, Pay,
+    PayCharge, PostTransaction, RefundCharge, ReverseTransaction, TopUp, VoidTransaction,
 };
+use super::batch_reads::{Read, ReadResult};
 use super::extract::{BODY_BYTES_MAX, Call, grant_of, json_body};
 use super::outcome::{Answer, Outcome};
 use super::place::{Place, pointer};
@@ -71,8 +73,9 @@ pub(super) struct Item {
     #[serde(default)]
     #[schema(min_length = 1, max_length = 255)]
     idempotency_key: String,
-    /// The account, hold, transfer, transaction, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`,
-    /// `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, or the bare id.
+    /// The account, hold, transfer, transaction, envelope, offer or charge: `accounts/acc_…`, `holds/hold_…`,
+    /// `transfers/tr_…`, `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, `charges/chg_…`, or the bare id. A card is
+    /// `accounts/acc_…/cards/card_…`.
     #[serde(default)]
     name: String,
     /// The body of `POST /v1/accounts`.
@@ -129,27 +132,65 @@ pub(super) struct Item {
     /// The body of `POST /v1/envelopes`.
     #[serde(default)]
     create_envelope: Option<CreateEnvelope>,
+    /// The body of `POST /v1/repayments`.
+    #[serde(default)]
+    create_repayment: Option<CreateRepayment>,
+    /// The body of `POST /v1/accounts/{id}/cards/{id}:top-up`. The name is the card's.
+    #[serde(default)]
+    create_top_up: Option<TopUp>,
+    /// The body of `POST /v1/charges`.
+    #[serde(default)]
+    create_charge: Option<CreateCharge>,
+    /// The body of `POST /v1/charges/{id}:pay`.
+    #[serde(default)]
+    pay_charge: Option<PayCharge>,
+    /// The body of `POST /v1/charges:collect`.
+    #[serde(default)]
+    collect_charge: Option<CollectCharge>,
+    /// The body of `POST /v1/charges/{id}:refund`.
+    #[serde(default)]
+    refund_charge: Option<RefundCharge>,
+    /// The body of `POST /v1/accounts/{id}:pay`.
+    #[serde(default)]
+    pay: Option<Pay>,
     /// A signed call, in place of all other fields.
     #[serde(default, deserialize_with = "object")]
     signed: Option<SignedItem>,
 }
 
 impl Item {
-    /// The call that the item is, if it is a valid send or is signed.
-    fn take_call(&mut self) -> Option<OwnCall> {
-        if self.signed.is_none() && self.create_envelope.is_none() {
-            return None;
-        }
+    const fn is_call(&self) -> bool {
+        self.signed.is_some()
+            || self.create_envelope.is_some()
+            || self.create_repayment.is_some()
+            || self.create_top_up.is_some()
+            || self.create_charge.is_some()
+            || self.pay_charge.is_some()
+            || self.collect_charge.is_some()
+            || self.refund_charge.is_some()
+            || self.pay.is_some()
+    }
+
+    /// The method name and the call of an item that [is one](Self::is_call).
+    fn into_call(mut self) -> (&'static str, OwnCall) {
         let (signed, has_key) = (self.signed.take(), !self.idempotency_key.is_empty());
-        Some(match (signed, std::mem::take(self).message().1) {
+        let amount = self.refund_charge.as_mut().and_then(RefundCharge::take_amount);
+        let refund = amount.map(|amount| (self.name.clone(), Box::new(amount)));
+        let (method, message) = self.message();
+        let method = if signed.is_some() { "signed" } else { method };
+        let call = match (signed, message) {
             (Some(signed), Ok(v1::Request { command: None })) if !has_key => signed.into_call(),
-            (None, Ok(v1::Request { command: Some(command) })) => OwnCall::Item(command),
+            (None, Ok(v1::Request { command: Some(command) })) => match refund {
+                Some((charge, amount)) => OwnCall::Refund { command, charge, amount },
+                None => OwnCall::Item(command),
+            },
             (_, Err(refusal)) => OwnCall::Refused(refusal),
             _ => OwnCall::Refused(Refusal::field(
                 "command",
                 "must have exactly one operation, and no idempotency_key beside `signed`",
             )),
-        })
+        };
+        (method, call)
     }
 
     const fn has_amounts(&self) -> bool {
@@ -192,12 +233,14 @@ impl Item {
             )*};
         }
         find! { open_account transfer multi_transfer place_hold create_transaction create_envelope }
+        find! { create_repayment create_charge collect_charge }
         if is_named && let Some((method, _)) = found.first() {
             return (method, Err(Refusal::field("name", "is not used by this operation; omit it")));
         }
         find! { freeze_account unfreeze_account close_account reverse_transfer post_hold void_hold }
         find! { claim_envelope accept_offer return_offer }
         find! { post_transaction void_transaction reverse_transaction }
+        find! { create_top_up pay_charge refund_charge pay }
         match (found.pop(), found.is_empty()) {
             (Some((method, command)), true) => (method, Ok(v1::Request { command: Some(command) })),
             (_, _) => ("", Ok(v1::Request { command: None })),
@@ -222,6 +265,8 @@ async fn resolve_amounts(
 fn place(at: usize, method: &str, field: &str) -> Place {
     Place::Body(match field {
         "idempotency_key" | "name" => format!("/requests/{at}/{field}"),
+        "card" if method == "create_top_up" => format!("/requests/{at}/name"),
+        "payer_account" if method == "pay" => format!("/requests/{at}/name"),
         // Not exactly one method.
         "command" => format!("/requests/{at}"),
         other => format!("/requests/{at}/{method}{}", pointer(other)),
@@ -303,11 +348,12 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     let (Batch { requests, reads }, mut room) = read_body(&call, body.into_inner()).await?;
     let Bounded { mut kept, count } = requests;
     check_batch_with_reads(count, reads.count)?;
-    let own_methods: Vec<_> = kept
-        .iter()
-        .map(|item| if item.signed.is_some() { "signed" } else { "create_envelope" })
-        .collect();
-    let calls = Calls::take(&mut kept, Item::take_call);
+    let mut own_methods = Vec::new();
+    let calls = Calls::take(&mut kept, |item| {
+        let (method, call) = item.is_call().then(|| std::mem::take(item).into_call())?;
+        own_methods.push(method);
+        Some(call)
+    });
     let mut methods = Vec::with_capacity(count);
     let admitted = call.grant.charge(kept.len());
     let mut unresolved = resolve_amounts(&call, &mut kept, admitted).await;
@@ -331,13 +377,13 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     });
     let intents = intents.collect();
     let transactions = Some(Transactions { grant: &call.grant, placed: transactions });
-    let caller = call.caller::<v1::SubmitBatchRequest>();
+    let caller = Caller { is_bulk: count > 1, ..call.caller::<v1::SubmitBatchRequest>() };
     // Queued requests may wait long for a stalled group, and need no permit. Calls of their own stay in memory as they were read.
     let permit = room.take_if(|_| calls.is_empty()).map(|room| room.0);
     let batch = call.api.writer.write_batch_with(permit, intents, transactions, caller.clone());
     let (outcomes, calls) = join(batch, call.api.carry_out(calls, &call.grant, &caller)).await;
     let calls =
-        calls.into_iter().filter_map(|(at, outcome)| Some((at, (outcome, *own_methods.get(at)?))));
+        calls.into_iter().zip(own_methods).map(|((at, outcome), method)| (at, (outcome, method)));
     let outcomes = Calls::merge(outcomes?.into_iter().zip(methods).collect(), calls.collect());
     let shown = outcomes
         .into_iter()

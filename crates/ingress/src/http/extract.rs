@@ -108,6 +108,7 @@ impl Call {
             sender: Some(self.grant.sender()),
             signature: self.grant.signature().cloned(),
             moved_aliases: self.grant.moved_aliases(),
+            is_bulk: false,
         }
     }
 

@@ -11,6 +11,7 @@
 
 mod aliases;
 mod bad_calls;
+mod batched_calls;
 mod both_apis;
 mod buckets;
 mod connections;

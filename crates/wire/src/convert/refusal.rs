@@ -6,6 +6,7 @@ use ledger::Time;
 
 use super::timestamp;
 use crate::catalogue;
+use crate::proto::v1;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldViolation {
@@ -256,6 +257,20 @@ impl ViolationBudget {
                 Refusal::field(first.field.clone(), "invalid; send this request alone for details")
             }
             None => refusal,
+        }
+    }
+
+    /// Like [`Self::bound`], for a refusal that is an outcome already.
+    pub fn bound_outcome(&mut self, outcome: v1::Outcome) -> v1::Outcome {
+        match outcome.result {
+            Some(v1::outcome::Result::Failed(failed)) if failed.code == "INVALID_FIELD" => {
+                let violations = failed.field_violations.into_iter().map(|wrong| FieldViolation {
+                    field: wrong.field.into(),
+                    description: wrong.description.into(),
+                });
+                (&self.bound(Refusal::InvalidField(violations.collect()))).into()
+            }
+            result => v1::Outcome { result },
         }
     }
 }

@@ -75,10 +75,9 @@ impl ToIntent for v1::Request {
                 | Wanted::VoidTransaction(_)
                 | Wanted::ReverseTransaction(_),
             ) => Err(Refusal::field("command", "is a transaction, which this call does not take")),
-            Some(Wanted::CreateEnvelope(_) | Wanted::Signed(_)) => Err(Refusal::field(
-                "command",
-                "is a call of its own, which this call does not take",
-            )),
+            Some(Wanted::CreateEnvelope(_) | Wanted::Signed(_) | Wanted::Call(_)) => Err(
+                Refusal::field("command", "is a call of its own, which this call does not take"),
+            ),
             None => {
                 Err(Refusal::field("command", "must have exactly one operation, such as transfer"))
             }
