@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use prost::Message;
+use runtime::Instant;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::metadata::MetadataValue;
@@ -23,6 +24,7 @@ use tonic_prost::ProstCodec;
 use wire::additions::Additions;
 use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::v1;
+use wire::session::batched_methods;
 use wire::{Encoded, Streamed, Unary};
 
 use crate::client::Client;
@@ -31,10 +33,13 @@ use crate::device_keys::Device;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::retry::Attempts;
-use crate::unanswered::{Payment, Requests};
+use crate::unanswered::{Payment, Requests, Watch};
 
 /// How long after an attempt's deadline the client gives it up. The gateway's own verdict should come first.
 const GRACE: Duration = Duration::from_millis(250);
+
+/// A larger request goes singly, because an oversized frame would end the session for every other call.
+const GATHERED_BYTES_MAX: usize = 64 << 10;
 
 /// Without it, an older gateway leaves assets out of lists and audits.
 const ASSETS_HEADER: &str = "paycore-assets";
@@ -72,7 +77,53 @@ impl<R> Requests for &Call<R> {
 impl Client {
     /// Sends a change until its outcome is known or the timeout passes.
     pub(crate) async fn write(&self, call: Call) -> Result<Posted, Error> {
+        if batched_methods().contains(&call.path)
+            && self.device.is_none()
+            && self.credentials().fit_session()
+        {
+            // Boxed, so that other calls do not carry its state.
+            return Box::pin(self.write_gathered(&call)).await;
+        }
         self.write_and_read(call, |posted| Posted::read(&posted)).await
+    }
+
+    /// [`Self::write`] for a call that may [share a session](crate::gathering).
+    async fn write_gathered(&self, call: &Call) -> Result<Posted, Error> {
+        let mut watch = self.watch(call)?;
+        let attempt = |left| self.gather_or_send(call, left);
+        let result = self.write_with(attempt, |outcome| Posted::of_outcome(&outcome)).await;
+        watch.end(std::slice::from_ref(&result));
+        result
+    }
+
+    async fn gather_or_send(
+        &self,
+        call: &Call,
+        left: Duration,
+    ) -> Result<Response<v1::Outcome>, Status> {
+        let (deadline, (_in_progress, has_company)) =
+            (crate::session::after(left), self.gathering().enter());
+        if has_company && call.message.encoded_len() <= GATHERED_BYTES_MAX {
+            let (method, request) = (call.path.to_owned(), call.message.encode_to_vec());
+            if let Some(outcome) = self.gather(v1::BatchedCall { method, request }, deadline).await
+            {
+                return outcome.map(Response::new);
+            }
+        }
+        let left = deadline.saturating_duration_since(Instant::now());
+        let answer = self.unary(timed(call.clone(), left)).await?;
+        Ok(answer.map(|posted| v1::Outcome { result: Some(v1::outcome::Result::Posted(posted)) }))
+    }
+
+    /// Refuses a call that may repeat a payment, and otherwise watches it until it ends.
+    fn watch<'a, R>(&self, call: &'a Call<R>) -> Result<Watch<&'a Call<R>>, Error> {
+        self.unanswered.check_one(&call)?;
+        if let Some(guard) = &self.guard
+            && self.password.reveal().is_empty()
+        {
+            guard.check(call.path, &call.message.encode_to_vec())?;
+        }
+        Ok(self.unanswered.watch(call))
     }
 
     /// [`Self::write`] for a call with another result.
@@ -81,13 +132,7 @@ impl Client {
         call: Call<R>,
         read: impl Fn(R) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        self.unanswered.check_one(&&call)?;
-        if let Some(guard) = &self.guard
-            && self.password.reveal().is_empty()
-        {
-            guard.check(call.path, &call.message.encode_to_vec())?;
-        }
-        let mut watch = self.unanswered.watch(&call);
+        let mut watch = self.watch(&call)?;
         let result = match &self.device {
             Some(device) => Box::pin(self.write_signed(&call.signed(device), read)).await,
             None => self.write_with(|left| self.unary(timed(call.clone(), left)), read).await,

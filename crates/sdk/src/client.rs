@@ -18,6 +18,7 @@ use crate::device_keys::Device;
 use crate::dial::AnyGateway;
 use crate::error::Error;
 use crate::gateways::Gateways;
+use crate::gathering::Gathering;
 use crate::passwords::PaymentPassword;
 use crate::posted::Posted;
 use crate::request::Request;
@@ -30,6 +31,7 @@ use crate::unanswered::{Guard, Unanswered};
 pub struct Client {
     gateways: Arc<Gateways>,
     credentials: Credentials,
+    gathering: Arc<Gathering>,
     timeout: Duration,
     allows_plaintext: bool,
     pub(crate) password: PaymentPassword,
@@ -85,6 +87,7 @@ impl Client {
         Self {
             gateways: Arc::new(gateways),
             credentials: Credentials::default(),
+            gathering: Arc::default(),
             timeout: DEADLINE_DEFAULT,
             allows_plaintext: false,
             password: PaymentPassword::default(),
@@ -110,7 +113,7 @@ impl Client {
             );
             return Err(Error::of_status(&status::refusal(&Refusal::field("endpoint", why))));
         }
-        self.credentials.set_key(key)?;
+        self.credentials_mut().set_key(key)?;
         Ok(self)
     }
 
@@ -124,7 +127,7 @@ impl Client {
     /// Acts on behalf of a tenant. An operator key can act for any tenant.
     #[must_use]
     pub fn for_tenant(mut self, tenant: TenantId) -> Self {
-        self.credentials.set_tenant(tenant);
+        self.credentials_mut().set_tenant(tenant);
         self
     }
 
@@ -134,7 +137,7 @@ impl Client {
     /// # Errors
     /// [`Error::Refused`] if the proof is not a valid header value.
     pub fn with_proof(mut self, proof: &str) -> Result<Self, Error> {
-        self.credentials.set_proof(proof)?;
+        self.credentials_mut().set_proof(proof)?;
         Ok(self)
     }
 
@@ -144,7 +147,7 @@ impl Client {
     /// [`Error::Refused`] unless the reason is one line of at most 256 bytes.
     pub fn with_reason(mut self, reason: &str) -> Result<Self, Error> {
         let header = wire::audit_log::reason_header(reason);
-        self.credentials.reason =
+        self.credentials_mut().reason =
             Some(header.map_err(|why| Error::of_status(&status::refusal(&why)))?);
         Ok(self)
     }
@@ -156,7 +159,7 @@ impl Client {
         mut self,
         aliases: impl IntoIterator<Item = (&'a str, ledger::AccountId)>,
     ) -> Self {
-        self.credentials.set_aliases(aliases);
+        self.credentials_mut().set_aliases(aliases);
         self
     }
 
@@ -227,6 +230,16 @@ impl Client {
 
     pub(crate) const fn credentials(&self) -> &Credentials {
         &self.credentials
+    }
+
+    /// A session keeps the headers that it was opened with, so other credentials need another.
+    fn credentials_mut(&mut self) -> &mut Credentials {
+        self.gathering = Arc::default();
+        &mut self.credentials
+    }
+
+    pub(crate) fn gathering(&self) -> &Gathering {
+        &self.gathering
     }
 
     pub(crate) fn gateways(&self) -> &Gateways {

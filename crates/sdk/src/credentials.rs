@@ -66,6 +66,12 @@ impl Credentials {
         self.aliases = header;
     }
 
+    /// Whether a session can carry them. A restricted credential may open none, and aliases belong to one call.
+    pub(crate) fn fit_session(&self) -> bool {
+        let is_api_key = |header: &AsciiMetadataValue| header.as_bytes().starts_with(b"Bearer pk_");
+        self.aliases.is_none() && self.authorization.as_ref().is_none_or(is_api_key)
+    }
+
     /// Adds the headers that an older gateway would ignore.
     pub(crate) fn find_additions(&self, found: &mut Additions) {
         // Every field is named, so that a new header cannot be overlooked. Every release reads the first three, and a gateway

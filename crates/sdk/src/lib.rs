@@ -24,7 +24,8 @@
 //! If the gateway requires an API key, set it with [`Client::with_api_key`].
 //!
 //! Use [`Client::send_batch`] for many requests at once, and [`Client::session`] for a continuous stream.
-//! [`Client::read_batch`] and [`Session::read`] do the same for reads of envelopes and accounts.
+//! [`Client::read_batch`] and [`Session::read`] do the same for reads of envelopes and accounts. Concurrent repayments, top-ups,
+//! charges, payments and refunds share a session by themselves.
 //!
 //! A request is never sent to a gateway that would drop one of its fields. It gets `GATEWAY_TOO_OLD` if no gateway knows them all.
 //!
@@ -60,6 +61,7 @@ mod error;
 mod events;
 pub mod feed;
 mod gateways;
+mod gathering;
 pub mod households;
 mod key;
 pub mod lending;

@@ -46,7 +46,7 @@ const FRAMES_WAITING_MAX: usize = 64;
 const OPEN_MAX: Duration = Duration::from_secs(5);
 
 /// The age at which a stream is replaced. By then a gateway has asked for a new connection.
-const STREAM_AGE_MAX: Duration = Duration::from_secs(160);
+pub(crate) const STREAM_AGE_MAX: Duration = Duration::from_secs(160);
 
 /// How long new frames wait for those in flight before a stream is replaced. One slow shard must not hold up the others.
 const SETTLE_MAX: Duration = Duration::from_millis(100);
@@ -476,7 +476,7 @@ async fn open<D: Dial>(dial: &mut D) -> Result<(mpsc::Sender<SessionRequest>, D:
     Ok((frames, answers.map_err(|status| Error::of_status(&status))?))
 }
 
-fn after(wait: Duration) -> Instant {
+pub(crate) fn after(wait: Duration) -> Instant {
     let now = Instant::now();
     now.checked_add(wait).unwrap_or(now)
 }

@@ -9,5 +9,6 @@
 
 mod additions;
 mod calls;
+mod gathering;
 #[path = "../support/mod.rs"]
 mod support;

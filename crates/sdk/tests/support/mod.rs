@@ -19,6 +19,7 @@ use tonic::transport::Server;
 use tonic::{Request, Response, Status, Streaming};
 use wire::proto::v1;
 use wire::proto::v1::payments_server::{Payments, PaymentsServer};
+use wire::proto::v1::request::Command;
 use wire::{Failure, Reply, convert, status};
 
 /// The response to one call, or to the next request of a batch or frame.
@@ -52,12 +53,12 @@ impl Script {
     /// Starts a gateway that gives these responses, and then `Posted` for ever. Also returns its
     /// endpoint.
     pub async fn play(says: impl IntoIterator<Item = Say>) -> (Self, String) {
-        Self::play_with(Some(descriptors_without("")), says).await
+        Self::play_with(Some(descriptors_without(&[])), says).await
     }
 
     /// Like [`Self::play`], with server reflection that lacks the fields and services of this name.
     pub async fn play_without(name: &str) -> (Self, String) {
-        Self::play_with(Some(descriptors_without(name)), []).await
+        Self::play_with(Some(descriptors_without(&[name])), []).await
     }
 
     /// Like [`Self::play`], with server reflection only if there are descriptors.
@@ -91,10 +92,14 @@ impl Script {
 
     fn outcomes(&self, requests: &[v1::Request]) -> Option<Vec<v1::Outcome>> {
         let outcome = |request: &v1::Request| {
-            let Some(v1::request::Command::Transfer(transfer)) = &request.command else {
-                panic!("the mock takes only transfers");
+            let key = match &request.command {
+                Some(Command::Transfer(transfer)) => transfer.idempotency_key.clone(),
+                Some(Command::Call(call)) => {
+                    v1::CreateChargeRequest::decode(&*call.request).unwrap().idempotency_key
+                }
+                _ => panic!("the mock takes only transfers and new charges"),
             };
-            let reply = match self.next(&transfer.idempotency_key) {
+            let reply = match self.next(&key) {
                 Say::Posted => Reply::Answer(Answer { outcome: Ok(posted()), replayed: false }),
                 Say::Rejected(no) => Reply::Answer(Answer { outcome: Err(no), replayed: false }),
                 Say::Failed(failure) => Reply::Failure(failure),
@@ -107,13 +112,13 @@ impl Script {
     }
 }
 
-fn descriptors_without(name: &str) -> FileDescriptorSet {
+pub fn descriptors_without(names: &[&str]) -> FileDescriptorSet {
     let mut descriptors = FileDescriptorSet::decode(wire::proto::DESCRIPTORS).unwrap();
     for file in &mut descriptors.file {
         file.source_code_info = None;
-        file.service.retain(|service| service.name() != name);
+        file.service.retain(|service| !names.contains(&service.name()));
         for message in &mut file.message_type {
-            message.field.retain(|field| field.name() != name);
+            message.field.retain(|field| !names.contains(&field.name()));
         }
     }
     descriptors
