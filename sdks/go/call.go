@@ -109,7 +109,9 @@ func readOutcome(outcome *v1.Outcome, response proto.Message) *failure {
 
 func (c *Client) prepare(ctx context.Context, path string, rule rule, request proto.Message) (*call, *failure) {
 	call := &call{rule: rule, hasLegs: path == multiTransferPath, path: path, slot: slots[path]}
-	if signed, isSigned := request.(*v1.SignedRequest); isSigned {
+	if batchedMethods[path] {
+		call.slot = batchedSlot
+	} else if signed, isSigned := request.(*v1.SignedRequest); isSigned {
 		call.slot, call.hasLegs = signedSlot(signed.GetMethod()), signed.GetMethod() == multiTransferPath
 	}
 	if rule == keyed {

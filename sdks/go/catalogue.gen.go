@@ -869,6 +869,7 @@ var additions = map[string]bool{
 	"paycore.v1.RefundChargeRequest.metadata":                           true,
 	"paycore.v1.RefundChargeRequest.out_refund_no":                      true,
 	"paycore.v1.RefundChargeRequest.reason":                             true,
+	"paycore.v1.Request.call":                                           true,
 	"paycore.v1.Request.create_transaction":                             true,
 	"paycore.v1.Request.post_transaction":                               true,
 	"paycore.v1.Request.reverse_transaction":                            true,
@@ -923,4 +924,14 @@ var payingMethods = map[string]bool{
 	"ReverseTransaction":     true,
 	"ShareCharge":            true,
 	"Transfer":               true,
+}
+
+var batchedMethods = map[string]bool{
+	"/paycore.v1.Charges/CollectCharge":      true,
+	"/paycore.v1.Charges/CreateCharge":       true,
+	"/paycore.v1.Charges/PayCharge":          true,
+	"/paycore.v1.Charges/RefundCharge":       true,
+	"/paycore.v1.Customers/Pay":              true,
+	"/paycore.v1.Repayments/CreateRepayment": true,
+	"/paycore.v1.Repayments/CreateTopUp":     true,
 }

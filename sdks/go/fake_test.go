@@ -102,7 +102,7 @@ func (f *fake) serveSession(stream grpc.ServerStream) error {
 	answer := func(frame *v1.SessionRequest) {
 		response := &v1.SessionResponse{Id: frame.Id}
 		for _, request := range frame.Requests {
-			outcome, err := f.pay(request.GetTransfer())
+			outcome, err := f.pay(transferOf(request))
 			if err != nil {
 				ended <- err
 				return
@@ -123,13 +123,23 @@ func (f *fake) serveSession(stream grpc.ServerStream) error {
 			f.locked(func() {
 				f.frames = append(f.frames, frame)
 				for _, request := range frame.Requests {
-					f.requests = append(f.requests, request.GetTransfer())
+					f.requests = append(f.requests, transferOf(request))
 				}
 			})
 			go answer(frame)
 		}
 	}()
 	return <-ended
+}
+
+// transferOf reads a batched call as a transfer. The key and the payer of a v1.PayRequest have the same numbers.
+func transferOf(request *v1.Request) *v1.TransferRequest {
+	if request.GetCall() == nil {
+		return request.GetTransfer()
+	}
+	transfer := new(v1.TransferRequest)
+	proto.Unmarshal(request.GetCall().Request, transfer)
+	return transfer
 }
 
 func (f *fake) locked(action func()) {

@@ -3,6 +3,9 @@ package paycore
 // A session is one stream whose frames carry the payments of many callers. A call leaves at once if few frames are in flight.
 // Otherwise it waits for the next answer, and leaves with all that have come since.
 //
+// Repayments, top-ups, charges, their payments and refunds have a session of their own, in which each is a frame by itself. So
+// they keep their priority, and a slow one holds up no other.
+//
 // A session makes one attempt for each call, and retries nothing. Each caller decides about its own retry.
 
 import (
@@ -35,6 +38,8 @@ const (
 	// A frame is answered as a whole, so a call to a shard that is down delays the others in it. First attempts therefore
 	// get this long at most, and retries have a session of their own.
 	firstAttemptMax = 2 * time.Second
+	// The gateway's longest deadline.
+	deadlineMax = time.Minute
 	// A proxy that holds back a stream's headers for this long cannot carry a session.
 	openMax = 5 * time.Second
 )
@@ -46,16 +51,23 @@ type slot struct {
 	addition string
 }
 
+// batchedSlot takes a v1.BatchedCall, which wraps the request of any of the batchedMethods.
+var batchedSlot = slot{20, "paycore.v1.Request.call"}
+
 // sessions are those of one link.
 type sessions struct {
-	mu           sync.Mutex
-	first, retry *session
+	mu                    sync.Mutex
+	first, retry, batched *session
 	// The credential may not open a session, or a proxy does not pass it on.
 	areRefused atomic.Bool
+	// A proxy does not pass on server reflection, so no addition can be confirmed.
+	cannotAsk atomic.Bool
 }
 
 type session struct {
 	timeoutMax time.Duration
+	// Whether each call is a frame by itself.
+	sendsApart bool
 	// Each call that is queued or in flight has a place in room, so queue never blocks.
 	room     chan struct{}
 	queue    chan *sharedCall
@@ -82,11 +94,15 @@ func (l *link) share(ctx context.Context, headers metadata.MD, call *call) (*v1.
 		return nil, nil
 	}
 	if call.slot.addition != "" {
-		if isKnown, _ := l.knows(ctx, headers, call.slot.addition); !isKnown {
+		if l.sessions.cannotAsk.Load() {
+			return nil, nil
+		}
+		if isKnown, f := l.knows(ctx, headers, call.slot.addition); !isKnown {
+			l.sessions.cannotAsk.Store(f != nil && f.kind == unfit)
 			return nil, nil
 		}
 	}
-	s := l.session(headers, call.count > 0)
+	s := l.session(headers, call)
 	shared := &sharedCall{call: call, outcome: make(chan *v1.Outcome, 1)}
 	shared.deadline, _ = ctx.Deadline()
 	select {
@@ -118,13 +134,14 @@ func (l *link) share(ctx context.Context, headers metadata.MD, call *call) (*v1.
 	}
 }
 
-func (l *link) session(headers metadata.MD, isRetry bool) *session {
+func (l *link) session(headers metadata.MD, call *call) *session {
 	l.sessions.mu.Lock()
 	defer l.sessions.mu.Unlock()
 	place, timeoutMax := &l.sessions.first, firstAttemptMax
-	if isRetry {
-		// The gateway's longest deadline.
-		place, timeoutMax = &l.sessions.retry, time.Minute
+	if call.slot == batchedSlot {
+		place, timeoutMax = &l.sessions.batched, deadlineMax
+	} else if call.count > 0 {
+		place, timeoutMax = &l.sessions.retry, deadlineMax
 	}
 	if *place != nil {
 		select {
@@ -135,6 +152,7 @@ func (l *link) session(headers metadata.MD, isRetry bool) *session {
 	}
 	s := &session{
 		timeoutMax: timeoutMax,
+		sendsApart: call.slot == batchedSlot,
 		room:       make(chan struct{}, sessionCallsMax),
 		queue:      make(chan *sharedCall, sessionCallsMax),
 		answered:   make(chan struct{}, 1),
@@ -205,7 +223,9 @@ func (s *session) send(stream grpc.ClientStream) {
 		case <-s.ended:
 			return
 		}
-		s.awaitTurn()
+		if !s.sendsApart {
+			s.awaitTurn()
+		}
 		calls := s.gather(first)
 		if calls == nil {
 			continue
@@ -248,7 +268,7 @@ func (s *session) gather(next *sharedCall) (calls []*sharedCall) {
 		} else {
 			calls, bytes = append(calls, next), bytes+len(next.body)
 		}
-		if len(s.queue) == 0 || len(calls) == frameCallsMax || bytes >= frameBytesMax {
+		if s.sendsApart || len(s.queue) == 0 || len(calls) == frameCallsMax || bytes >= frameBytesMax {
 			return calls
 		}
 	}
@@ -257,12 +277,19 @@ func (s *session) gather(next *sharedCall) (calls []*sharedCall) {
 // encode builds a v1.SessionRequest around requests that are encoded already.
 func (s *session) encode(id uint64, calls []*sharedCall) []byte {
 	const idField, requestsField, timeoutField = 1, 2, 3
+	// Those of a v1.BatchedCall.
+	const methodField, requestField = 1, 2
 	frame := protowire.AppendVarint(protowire.AppendTag(nil, idField, protowire.VarintType), id)
 	var latest time.Time
 	for _, call := range calls {
-		size := protowire.SizeTag(call.slot.number) + protowire.SizeBytes(len(call.body))
+		body := call.body
+		if call.slot == batchedSlot {
+			body = protowire.AppendString(protowire.AppendTag(nil, methodField, protowire.BytesType), call.path)
+			body = protowire.AppendBytes(protowire.AppendTag(body, requestField, protowire.BytesType), call.body)
+		}
+		size := protowire.SizeTag(call.slot.number) + protowire.SizeBytes(len(body))
 		frame = protowire.AppendVarint(protowire.AppendTag(frame, requestsField, protowire.BytesType), uint64(size))
-		frame = protowire.AppendBytes(protowire.AppendTag(frame, call.slot.number, protowire.BytesType), call.body)
+		frame = protowire.AppendBytes(protowire.AppendTag(frame, call.slot.number, protowire.BytesType), body)
 		// The latest deadline counts, so that an impatient caller cannot fail the others.
 		if call.deadline.After(latest) {
 			latest = call.deadline

@@ -77,6 +77,42 @@ func TestAForwardedSignedCallSharesAFrameOnlyIfItsMethodMay(t *testing.T) {
 	}
 }
 
+func TestPaymentsShareASessionAndDoNotWaitForEachOther(t *testing.T) {
+	pay, release := held(t)
+	gateway := (&fake{pay: pay}).start(t)
+	client := connect(t, Config{}, gateway)
+	var slow, quick sync.WaitGroup
+	for number := range 100 {
+		callers, payer, key := &quick, "quick", strconv.Itoa(number)
+		if number%2 == 0 {
+			callers, payer = &slow, "slow"
+		}
+		callers.Go(func() {
+			posted, err := client.Pay(t.Context(), &v1.PayRequest{IdempotencyKey: key, PayerAccount: payer})
+			if posted.GetTransfer() != key {
+				t.Errorf("call %s got %v, %v", key, posted, err)
+			}
+		})
+	}
+	quick.Wait()
+	release()
+	slow.Wait()
+	equal(t, "sessions", gateway.calls(sessionPath), 1)
+	equal(t, "frames", len(gateway.frames), 100)
+	equal(t, "the method", gateway.frames[0].Requests[0].GetCall().GetMethod(), "/paycore.v1.Customers/Pay")
+}
+
+func TestAChargeGoesAloneToAnOlderGatewayOrWithAMerchantKey(t *testing.T) {
+	alone := func(_ string, stream grpc.ServerStream) error { return stream.SendMsg(&v1.Posted{Transfer: "alone"}) }
+	for _, gateway := range []*fake{{other: alone, lacks: []string{"Request.call"}}, {other: alone, refusesSessions: true}} {
+		client := connect(t, Config{}, gateway.start(t))
+		for range 3 {
+			equal(t, "the answer", must(client.CreateCharge(t.Context(), nil)).Transfer, "alone")
+		}
+		equal(t, "questions", gateway.calls(reflectionPath), 1)
+	}
+}
+
 func TestAWithdrawnCallIsNotSent(t *testing.T) {
 	s := &session{room: make(chan struct{}, 2), queue: make(chan *sharedCall, 2)}
 	withdrawn, waiting := &sharedCall{call: new(call)}, &sharedCall{call: new(call)}

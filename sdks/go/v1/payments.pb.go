@@ -1099,6 +1099,7 @@ type Request struct {
 	//	*Request_ReverseTransaction
 	//	*Request_CreateEnvelope
 	//	*Request_Signed
+	//	*Request_Call
 	Command       isRequest_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1308,6 +1309,15 @@ func (x *Request) GetSigned() *SignedRequest {
 	return nil
 }
 
+func (x *Request) GetCall() *BatchedCall {
+	if x != nil {
+		if x, ok := x.Command.(*Request_Call); ok {
+			return x.Call
+		}
+	}
+	return nil
+}
+
 type isRequest_Command interface {
 	isRequest_Command()
 }
@@ -1407,6 +1417,11 @@ type Request_Signed struct {
 	Signed *SignedRequest `protobuf:"bytes,19,opt,name=signed,proto3,oneof"`
 }
 
+type Request_Call struct {
+	// A repayment, a top-up, a charge, a payment or a refund.
+	Call *BatchedCall `protobuf:"bytes,20,opt,name=call,proto3,oneof"`
+}
+
 func (*Request_Transfer) isRequest_Command() {}
 
 func (*Request_MultiTransfer) isRequest_Command() {}
@@ -1445,6 +1460,60 @@ func (*Request_CreateEnvelope) isRequest_Command() {}
 
 func (*Request_Signed) isRequest_Command() {}
 
+func (*Request_Call) isRequest_Command() {}
+
+// A call inside a batch or a frame. It has the rules, the key and the outcome of the single call, so a retry may use either.
+type BatchedCall struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The method's path, such as `/paycore.v1.Charges/CreateCharge`. The method is `CreateRepayment`, `CreateTopUp`,
+	// `CreateCharge`, `PayCharge`, `CollectCharge`, `RefundCharge` or `Pay`.
+	Method string `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
+	// The method's encoded request.
+	Request       []byte `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchedCall) Reset() {
+	*x = BatchedCall{}
+	mi := &file_paycore_v1_payments_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (*BatchedCall) ProtoMessage() {}
+
+func (x *BatchedCall) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_payments_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
+func (*BatchedCall) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *BatchedCall) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *BatchedCall) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
 // One read of a batch or a frame. It counts as one request against the tenant's rate limit.
 type Read struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1461,7 +1530,7 @@ type Read struct {
 
 func (x *Read) Reset() {
 	*x = Read{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[12]
+	mi := &file_paycore_v1_payments_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1473,7 +1542,7 @@ func (x *Read) String() string {
 func (*Read) ProtoMessage() {}
 
 func (x *Read) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[12]
+	mi := &file_paycore_v1_payments_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1486,7 +1555,7 @@ func (x *Read) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Read.ProtoReflect.Descriptor instead.
 func (*Read) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{12}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Read) GetQuery() isRead_Query {
@@ -1550,7 +1619,7 @@ type ReadResult struct {
 
 func (x *ReadResult) Reset() {
 	*x = ReadResult{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[13]
+	mi := &file_paycore_v1_payments_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1631,7 @@ func (x *ReadResult) String() string {
 func (*ReadResult) ProtoMessage() {}
 
 func (x *ReadResult) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[13]
+	mi := &file_paycore_v1_payments_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1644,7 @@ func (x *ReadResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResult.ProtoReflect.Descriptor instead.
 func (*ReadResult) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{13}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadResult) GetResult() isReadResult_Result {
@@ -1666,7 +1735,7 @@ type SubmitBatchRequest struct {
 
 func (x *SubmitBatchRequest) Reset() {
 	*x = SubmitBatchRequest{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[14]
+	mi := &file_paycore_v1_payments_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1674,7 +1743,7 @@ func (x *SubmitBatchRequest) Reset() {
 func (*SubmitBatchRequest) ProtoMessage() {}
 
 func (x *SubmitBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[14]
+	mi := &file_paycore_v1_payments_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1687,7 +1756,7 @@ func (x *SubmitBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitBatchRequest.ProtoReflect.Descriptor instead.
 func (*SubmitBatchRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{14}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SubmitBatchRequest) GetRequests() []*Request {
@@ -1717,7 +1786,7 @@ type SubmitBatchResponse struct {
 
 func (x *SubmitBatchResponse) Reset() {
 	*x = SubmitBatchResponse{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[15]
+	mi := &file_paycore_v1_payments_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +1798,7 @@ func (x *SubmitBatchResponse) String() string {
 func (*SubmitBatchResponse) ProtoMessage() {}
 
 func (x *SubmitBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[15]
+	mi := &file_paycore_v1_payments_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +1811,7 @@ func (x *SubmitBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitBatchResponse.ProtoReflect.Descriptor instead.
 func (*SubmitBatchResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{15}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SubmitBatchResponse) GetOutcomes() []*Outcome {
@@ -1779,7 +1848,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[16]
+	mi := &file_paycore_v1_payments_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1787,7 +1856,7 @@ func (x *SessionRequest) Reset() {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[16]
+	mi := &file_paycore_v1_payments_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1800,7 +1869,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{16}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -1853,7 +1922,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[17]
+	mi := &file_paycore_v1_payments_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1865,7 +1934,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[17]
+	mi := &file_paycore_v1_payments_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1878,7 +1947,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{17}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -1920,7 +1989,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[18]
+	mi := &file_paycore_v1_payments_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +2001,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[18]
+	mi := &file_paycore_v1_payments_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2014,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{18}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Outcome) GetResult() isOutcome_Result {
@@ -2040,7 +2109,7 @@ type Rejected struct {
 
 func (x *Rejected) Reset() {
 	*x = Rejected{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[19]
+	mi := &file_paycore_v1_payments_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2121,7 @@ func (x *Rejected) String() string {
 func (*Rejected) ProtoMessage() {}
 
 func (x *Rejected) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[19]
+	mi := &file_paycore_v1_payments_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2134,7 @@ func (x *Rejected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejected.ProtoReflect.Descriptor instead.
 func (*Rejected) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{19}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Rejected) GetCode() string {
@@ -2115,7 +2184,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[20]
+	mi := &file_paycore_v1_payments_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2196,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[20]
+	mi := &file_paycore_v1_payments_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2209,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{20}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Failed) GetCode() string {
@@ -2191,7 +2260,7 @@ type FieldViolation struct {
 
 func (x *FieldViolation) Reset() {
 	*x = FieldViolation{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[21]
+	mi := &file_paycore_v1_payments_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2203,7 +2272,7 @@ func (x *FieldViolation) String() string {
 func (*FieldViolation) ProtoMessage() {}
 
 func (x *FieldViolation) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[21]
+	mi := &file_paycore_v1_payments_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2216,7 +2285,7 @@ func (x *FieldViolation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldViolation.ProtoReflect.Descriptor instead.
 func (*FieldViolation) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{21}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FieldViolation) GetField() string {
@@ -2246,7 +2315,7 @@ type GetAccountRequest struct {
 
 func (x *GetAccountRequest) Reset() {
 	*x = GetAccountRequest{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[22]
+	mi := &file_paycore_v1_payments_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2327,7 @@ func (x *GetAccountRequest) String() string {
 func (*GetAccountRequest) ProtoMessage() {}
 
 func (x *GetAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[22]
+	mi := &file_paycore_v1_payments_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2340,7 @@ func (x *GetAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAccountRequest.ProtoReflect.Descriptor instead.
 func (*GetAccountRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{22}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetAccountRequest) GetName() string {
@@ -2301,7 +2370,7 @@ type GetHoldRequest struct {
 
 func (x *GetHoldRequest) Reset() {
 	*x = GetHoldRequest{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[23]
+	mi := &file_paycore_v1_payments_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +2382,7 @@ func (x *GetHoldRequest) String() string {
 func (*GetHoldRequest) ProtoMessage() {}
 
 func (x *GetHoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[23]
+	mi := &file_paycore_v1_payments_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2395,7 @@ func (x *GetHoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetHoldRequest.ProtoReflect.Descriptor instead.
 func (*GetHoldRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{23}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetHoldRequest) GetName() string {
@@ -2368,7 +2437,7 @@ type ListPostingsRequest struct {
 
 func (x *ListPostingsRequest) Reset() {
 	*x = ListPostingsRequest{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[24]
+	mi := &file_paycore_v1_payments_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2380,7 +2449,7 @@ func (x *ListPostingsRequest) String() string {
 func (*ListPostingsRequest) ProtoMessage() {}
 
 func (x *ListPostingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[24]
+	mi := &file_paycore_v1_payments_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2393,7 +2462,7 @@ func (x *ListPostingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPostingsRequest.ProtoReflect.Descriptor instead.
 func (*ListPostingsRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{24}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListPostingsRequest) GetParent() string {
@@ -2467,7 +2536,7 @@ type ListPostingsResponse struct {
 
 func (x *ListPostingsResponse) Reset() {
 	*x = ListPostingsResponse{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[25]
+	mi := &file_paycore_v1_payments_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2479,7 +2548,7 @@ func (x *ListPostingsResponse) String() string {
 func (*ListPostingsResponse) ProtoMessage() {}
 
 func (x *ListPostingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[25]
+	mi := &file_paycore_v1_payments_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2492,7 +2561,7 @@ func (x *ListPostingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPostingsResponse.ProtoReflect.Descriptor instead.
 func (*ListPostingsResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{25}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListPostingsResponse) GetPostings() []*Posting {
@@ -2532,7 +2601,7 @@ type BatchListPostingsRequest struct {
 
 func (x *BatchListPostingsRequest) Reset() {
 	*x = BatchListPostingsRequest{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[26]
+	mi := &file_paycore_v1_payments_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2613,7 @@ func (x *BatchListPostingsRequest) String() string {
 func (*BatchListPostingsRequest) ProtoMessage() {}
 
 func (x *BatchListPostingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[26]
+	mi := &file_paycore_v1_payments_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2626,7 @@ func (x *BatchListPostingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchListPostingsRequest.ProtoReflect.Descriptor instead.
 func (*BatchListPostingsRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{26}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *BatchListPostingsRequest) GetParents() []string {
@@ -2594,7 +2663,7 @@ type BatchListPostingsResponse struct {
 
 func (x *BatchListPostingsResponse) Reset() {
 	*x = BatchListPostingsResponse{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[27]
+	mi := &file_paycore_v1_payments_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2606,7 +2675,7 @@ func (x *BatchListPostingsResponse) String() string {
 func (*BatchListPostingsResponse) ProtoMessage() {}
 
 func (x *BatchListPostingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[27]
+	mi := &file_paycore_v1_payments_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2619,7 +2688,7 @@ func (x *BatchListPostingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchListPostingsResponse.ProtoReflect.Descriptor instead.
 func (*BatchListPostingsResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{27}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BatchListPostingsResponse) GetStatements() []*AccountPostings {
@@ -2640,7 +2709,7 @@ type AccountPostings struct {
 
 func (x *AccountPostings) Reset() {
 	*x = AccountPostings{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[28]
+	mi := &file_paycore_v1_payments_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2652,7 +2721,7 @@ func (x *AccountPostings) String() string {
 func (*AccountPostings) ProtoMessage() {}
 
 func (x *AccountPostings) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[28]
+	mi := &file_paycore_v1_payments_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2665,7 +2734,7 @@ func (x *AccountPostings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountPostings.ProtoReflect.Descriptor instead.
 func (*AccountPostings) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{28}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AccountPostings) GetPage() *ListPostingsResponse {
@@ -2691,7 +2760,7 @@ type LookupOutcomeRequest struct {
 
 func (x *LookupOutcomeRequest) Reset() {
 	*x = LookupOutcomeRequest{}
-	mi := &file_paycore_v1_payments_proto_msgTypes[29]
+	mi := &file_paycore_v1_payments_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2703,7 +2772,7 @@ func (x *LookupOutcomeRequest) String() string {
 func (*LookupOutcomeRequest) ProtoMessage() {}
 
 func (x *LookupOutcomeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_payments_proto_msgTypes[29]
+	mi := &file_paycore_v1_payments_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2716,7 +2785,7 @@ func (x *LookupOutcomeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookupOutcomeRequest.ProtoReflect.Descriptor instead.
 func (*LookupOutcomeRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{29}
+	return file_paycore_v1_payments_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LookupOutcomeRequest) GetSubject() string {
@@ -2835,8 +2904,7 @@ const file_paycore_v1_payments_proto_rawDesc = "" +
 	"\f_units_minor\"N\n" +
 	"\x0fVoidHoldRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xf6\n" +
-	"\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xa5\v\n" +
 	"\aRequest\x129\n" +
 	"\btransfer\x18\x01 \x01(\v2\x1b.paycore.v1.TransferRequestH\x00R\btransfer\x12I\n" +
 	"\x0emulti_transfer\x18\x02 \x01(\v2 .paycore.v1.MultiTransferRequestH\x00R\rmultiTransfer\x12O\n" +
@@ -2858,8 +2926,12 @@ const file_paycore_v1_payments_proto_rawDesc = "" +
 	"\x10void_transaction\x18\x10 \x01(\v2\".paycore.v1.VoidTransactionRequestH\x00R\x0fvoidTransaction\x12X\n" +
 	"\x13reverse_transaction\x18\x11 \x01(\v2%.paycore.v1.ReverseTransactionRequestH\x00R\x12reverseTransaction\x12L\n" +
 	"\x0fcreate_envelope\x18\x12 \x01(\v2!.paycore.v1.CreateEnvelopeRequestH\x00R\x0ecreateEnvelope\x123\n" +
-	"\x06signed\x18\x13 \x01(\v2\x19.paycore.v1.SignedRequestH\x00R\x06signedB\t\n" +
-	"\acommand\"\x96\x01\n" +
+	"\x06signed\x18\x13 \x01(\v2\x19.paycore.v1.SignedRequestH\x00R\x06signed\x12-\n" +
+	"\x04call\x18\x14 \x01(\v2\x17.paycore.v1.BatchedCallH\x00R\x04callB\t\n" +
+	"\acommand\"G\n" +
+	"\vBatchedCall\x12\x16\n" +
+	"\x06method\x18\x01 \x01(\tR\x06method\x12 \n" +
+	"\arequest\x18\x02 \x01(\fB\x06\x8a\xb5\x18\x020\x01R\arequest\"\x96\x01\n" +
 	"\x04Read\x12C\n" +
 	"\fget_envelope\x18\x01 \x01(\v2\x1e.paycore.v1.GetEnvelopeRequestH\x00R\vgetEnvelope\x12@\n" +
 	"\vget_account\x18\x02 \x01(\v2\x1d.paycore.v1.GetAccountRequestH\x00R\n" +
@@ -3016,7 +3088,7 @@ func file_paycore_v1_payments_proto_rawDescGZIP() []byte {
 }
 
 var file_paycore_v1_payments_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_paycore_v1_payments_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_paycore_v1_payments_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_paycore_v1_payments_proto_goTypes = []any{
 	(Operation)(0),                    // 0: paycore.v1.Operation
 	(*OpenAccountRequest)(nil),        // 1: paycore.v1.OpenAccountRequest
@@ -3031,68 +3103,69 @@ var file_paycore_v1_payments_proto_goTypes = []any{
 	(*PostHoldRequest)(nil),           // 10: paycore.v1.PostHoldRequest
 	(*VoidHoldRequest)(nil),           // 11: paycore.v1.VoidHoldRequest
 	(*Request)(nil),                   // 12: paycore.v1.Request
-	(*Read)(nil),                      // 13: paycore.v1.Read
-	(*ReadResult)(nil),                // 14: paycore.v1.ReadResult
-	(*SubmitBatchRequest)(nil),        // 15: paycore.v1.SubmitBatchRequest
-	(*SubmitBatchResponse)(nil),       // 16: paycore.v1.SubmitBatchResponse
-	(*SessionRequest)(nil),            // 17: paycore.v1.SessionRequest
-	(*SessionResponse)(nil),           // 18: paycore.v1.SessionResponse
-	(*Outcome)(nil),                   // 19: paycore.v1.Outcome
-	(*Rejected)(nil),                  // 20: paycore.v1.Rejected
-	(*Failed)(nil),                    // 21: paycore.v1.Failed
-	(*FieldViolation)(nil),            // 22: paycore.v1.FieldViolation
-	(*GetAccountRequest)(nil),         // 23: paycore.v1.GetAccountRequest
-	(*GetHoldRequest)(nil),            // 24: paycore.v1.GetHoldRequest
-	(*ListPostingsRequest)(nil),       // 25: paycore.v1.ListPostingsRequest
-	(*ListPostingsResponse)(nil),      // 26: paycore.v1.ListPostingsResponse
-	(*BatchListPostingsRequest)(nil),  // 27: paycore.v1.BatchListPostingsRequest
-	(*BatchListPostingsResponse)(nil), // 28: paycore.v1.BatchListPostingsResponse
-	(*AccountPostings)(nil),           // 29: paycore.v1.AccountPostings
-	(*LookupOutcomeRequest)(nil),      // 30: paycore.v1.LookupOutcomeRequest
-	nil,                               // 31: paycore.v1.OpenAccountRequest.MetadataEntry
-	nil,                               // 32: paycore.v1.TransferRequest.MetadataEntry
-	nil,                               // 33: paycore.v1.MultiTransferRequest.MetadataEntry
-	nil,                               // 34: paycore.v1.PlaceHoldRequest.MetadataEntry
-	nil,                               // 35: paycore.v1.Rejected.MetadataEntry
-	(AccountKind)(0),                  // 36: paycore.v1.AccountKind
-	(*Money)(nil),                     // 37: paycore.v1.Money
-	(FreezeScope)(0),                  // 38: paycore.v1.FreezeScope
-	(Authority)(0),                    // 39: paycore.v1.Authority
-	(*durationpb.Duration)(nil),       // 40: google.protobuf.Duration
-	(*ClaimEnvelopeRequest)(nil),      // 41: paycore.v1.ClaimEnvelopeRequest
-	(*AcceptOfferRequest)(nil),        // 42: paycore.v1.AcceptOfferRequest
-	(*ReturnOfferRequest)(nil),        // 43: paycore.v1.ReturnOfferRequest
-	(*CreateTransactionRequest)(nil),  // 44: paycore.v1.CreateTransactionRequest
-	(*PostTransactionRequest)(nil),    // 45: paycore.v1.PostTransactionRequest
-	(*VoidTransactionRequest)(nil),    // 46: paycore.v1.VoidTransactionRequest
-	(*ReverseTransactionRequest)(nil), // 47: paycore.v1.ReverseTransactionRequest
-	(*CreateEnvelopeRequest)(nil),     // 48: paycore.v1.CreateEnvelopeRequest
-	(*SignedRequest)(nil),             // 49: paycore.v1.SignedRequest
-	(*GetEnvelopeRequest)(nil),        // 50: paycore.v1.GetEnvelopeRequest
-	(*Envelope)(nil),                  // 51: paycore.v1.Envelope
-	(*Account)(nil),                   // 52: paycore.v1.Account
-	(*Posted)(nil),                    // 53: paycore.v1.Posted
-	(*timestamppb.Timestamp)(nil),     // 54: google.protobuf.Timestamp
-	(JournalKind)(0),                  // 55: paycore.v1.JournalKind
-	(RepaymentKind)(0),                // 56: paycore.v1.RepaymentKind
-	(*Posting)(nil),                   // 57: paycore.v1.Posting
-	(*Position)(nil),                  // 58: paycore.v1.Position
-	(*Hold)(nil),                      // 59: paycore.v1.Hold
+	(*BatchedCall)(nil),               // 13: paycore.v1.BatchedCall
+	(*Read)(nil),                      // 14: paycore.v1.Read
+	(*ReadResult)(nil),                // 15: paycore.v1.ReadResult
+	(*SubmitBatchRequest)(nil),        // 16: paycore.v1.SubmitBatchRequest
+	(*SubmitBatchResponse)(nil),       // 17: paycore.v1.SubmitBatchResponse
+	(*SessionRequest)(nil),            // 18: paycore.v1.SessionRequest
+	(*SessionResponse)(nil),           // 19: paycore.v1.SessionResponse
+	(*Outcome)(nil),                   // 20: paycore.v1.Outcome
+	(*Rejected)(nil),                  // 21: paycore.v1.Rejected
+	(*Failed)(nil),                    // 22: paycore.v1.Failed
+	(*FieldViolation)(nil),            // 23: paycore.v1.FieldViolation
+	(*GetAccountRequest)(nil),         // 24: paycore.v1.GetAccountRequest
+	(*GetHoldRequest)(nil),            // 25: paycore.v1.GetHoldRequest
+	(*ListPostingsRequest)(nil),       // 26: paycore.v1.ListPostingsRequest
+	(*ListPostingsResponse)(nil),      // 27: paycore.v1.ListPostingsResponse
+	(*BatchListPostingsRequest)(nil),  // 28: paycore.v1.BatchListPostingsRequest
+	(*BatchListPostingsResponse)(nil), // 29: paycore.v1.BatchListPostingsResponse
+	(*AccountPostings)(nil),           // 30: paycore.v1.AccountPostings
+	(*LookupOutcomeRequest)(nil),      // 31: paycore.v1.LookupOutcomeRequest
+	nil,                               // 32: paycore.v1.OpenAccountRequest.MetadataEntry
+	nil,                               // 33: paycore.v1.TransferRequest.MetadataEntry
+	nil,                               // 34: paycore.v1.MultiTransferRequest.MetadataEntry
+	nil,                               // 35: paycore.v1.PlaceHoldRequest.MetadataEntry
+	nil,                               // 36: paycore.v1.Rejected.MetadataEntry
+	(AccountKind)(0),                  // 37: paycore.v1.AccountKind
+	(*Money)(nil),                     // 38: paycore.v1.Money
+	(FreezeScope)(0),                  // 39: paycore.v1.FreezeScope
+	(Authority)(0),                    // 40: paycore.v1.Authority
+	(*durationpb.Duration)(nil),       // 41: google.protobuf.Duration
+	(*ClaimEnvelopeRequest)(nil),      // 42: paycore.v1.ClaimEnvelopeRequest
+	(*AcceptOfferRequest)(nil),        // 43: paycore.v1.AcceptOfferRequest
+	(*ReturnOfferRequest)(nil),        // 44: paycore.v1.ReturnOfferRequest
+	(*CreateTransactionRequest)(nil),  // 45: paycore.v1.CreateTransactionRequest
+	(*PostTransactionRequest)(nil),    // 46: paycore.v1.PostTransactionRequest
+	(*VoidTransactionRequest)(nil),    // 47: paycore.v1.VoidTransactionRequest
+	(*ReverseTransactionRequest)(nil), // 48: paycore.v1.ReverseTransactionRequest
+	(*CreateEnvelopeRequest)(nil),     // 49: paycore.v1.CreateEnvelopeRequest
+	(*SignedRequest)(nil),             // 50: paycore.v1.SignedRequest
+	(*GetEnvelopeRequest)(nil),        // 51: paycore.v1.GetEnvelopeRequest
+	(*Envelope)(nil),                  // 52: paycore.v1.Envelope
+	(*Account)(nil),                   // 53: paycore.v1.Account
+	(*Posted)(nil),                    // 54: paycore.v1.Posted
+	(*timestamppb.Timestamp)(nil),     // 55: google.protobuf.Timestamp
+	(JournalKind)(0),                  // 56: paycore.v1.JournalKind
+	(RepaymentKind)(0),                // 57: paycore.v1.RepaymentKind
+	(*Posting)(nil),                   // 58: paycore.v1.Posting
+	(*Position)(nil),                  // 59: paycore.v1.Position
+	(*Hold)(nil),                      // 60: paycore.v1.Hold
 }
 var file_paycore_v1_payments_proto_depIdxs = []int32{
-	36, // 0: paycore.v1.OpenAccountRequest.kind:type_name -> paycore.v1.AccountKind
-	37, // 1: paycore.v1.OpenAccountRequest.opening_balance:type_name -> paycore.v1.Money
-	31, // 2: paycore.v1.OpenAccountRequest.metadata:type_name -> paycore.v1.OpenAccountRequest.MetadataEntry
-	38, // 3: paycore.v1.FreezeAccountRequest.scope:type_name -> paycore.v1.FreezeScope
-	39, // 4: paycore.v1.FreezeAccountRequest.authority:type_name -> paycore.v1.Authority
-	39, // 5: paycore.v1.UnfreezeAccountRequest.authority:type_name -> paycore.v1.Authority
-	37, // 6: paycore.v1.TransferRequest.amount:type_name -> paycore.v1.Money
-	32, // 7: paycore.v1.TransferRequest.metadata:type_name -> paycore.v1.TransferRequest.MetadataEntry
+	37, // 0: paycore.v1.OpenAccountRequest.kind:type_name -> paycore.v1.AccountKind
+	38, // 1: paycore.v1.OpenAccountRequest.opening_balance:type_name -> paycore.v1.Money
+	32, // 2: paycore.v1.OpenAccountRequest.metadata:type_name -> paycore.v1.OpenAccountRequest.MetadataEntry
+	39, // 3: paycore.v1.FreezeAccountRequest.scope:type_name -> paycore.v1.FreezeScope
+	40, // 4: paycore.v1.FreezeAccountRequest.authority:type_name -> paycore.v1.Authority
+	40, // 5: paycore.v1.UnfreezeAccountRequest.authority:type_name -> paycore.v1.Authority
+	38, // 6: paycore.v1.TransferRequest.amount:type_name -> paycore.v1.Money
+	33, // 7: paycore.v1.TransferRequest.metadata:type_name -> paycore.v1.TransferRequest.MetadataEntry
 	7,  // 8: paycore.v1.MultiTransferRequest.legs:type_name -> paycore.v1.TransferLeg
-	33, // 9: paycore.v1.MultiTransferRequest.metadata:type_name -> paycore.v1.MultiTransferRequest.MetadataEntry
-	37, // 10: paycore.v1.PlaceHoldRequest.amount:type_name -> paycore.v1.Money
-	40, // 11: paycore.v1.PlaceHoldRequest.ttl:type_name -> google.protobuf.Duration
-	34, // 12: paycore.v1.PlaceHoldRequest.metadata:type_name -> paycore.v1.PlaceHoldRequest.MetadataEntry
+	34, // 9: paycore.v1.MultiTransferRequest.metadata:type_name -> paycore.v1.MultiTransferRequest.MetadataEntry
+	38, // 10: paycore.v1.PlaceHoldRequest.amount:type_name -> paycore.v1.Money
+	41, // 11: paycore.v1.PlaceHoldRequest.ttl:type_name -> google.protobuf.Duration
+	35, // 12: paycore.v1.PlaceHoldRequest.metadata:type_name -> paycore.v1.PlaceHoldRequest.MetadataEntry
 	5,  // 13: paycore.v1.Request.transfer:type_name -> paycore.v1.TransferRequest
 	6,  // 14: paycore.v1.Request.multi_transfer:type_name -> paycore.v1.MultiTransferRequest
 	8,  // 15: paycore.v1.Request.reverse_transfer:type_name -> paycore.v1.ReverseTransferRequest
@@ -3103,83 +3176,84 @@ var file_paycore_v1_payments_proto_depIdxs = []int32{
 	2,  // 20: paycore.v1.Request.freeze_account:type_name -> paycore.v1.FreezeAccountRequest
 	3,  // 21: paycore.v1.Request.unfreeze_account:type_name -> paycore.v1.UnfreezeAccountRequest
 	4,  // 22: paycore.v1.Request.close_account:type_name -> paycore.v1.CloseAccountRequest
-	41, // 23: paycore.v1.Request.claim_envelope:type_name -> paycore.v1.ClaimEnvelopeRequest
-	42, // 24: paycore.v1.Request.accept_offer:type_name -> paycore.v1.AcceptOfferRequest
-	43, // 25: paycore.v1.Request.return_offer:type_name -> paycore.v1.ReturnOfferRequest
-	44, // 26: paycore.v1.Request.create_transaction:type_name -> paycore.v1.CreateTransactionRequest
-	45, // 27: paycore.v1.Request.post_transaction:type_name -> paycore.v1.PostTransactionRequest
-	46, // 28: paycore.v1.Request.void_transaction:type_name -> paycore.v1.VoidTransactionRequest
-	47, // 29: paycore.v1.Request.reverse_transaction:type_name -> paycore.v1.ReverseTransactionRequest
-	48, // 30: paycore.v1.Request.create_envelope:type_name -> paycore.v1.CreateEnvelopeRequest
-	49, // 31: paycore.v1.Request.signed:type_name -> paycore.v1.SignedRequest
-	50, // 32: paycore.v1.Read.get_envelope:type_name -> paycore.v1.GetEnvelopeRequest
-	23, // 33: paycore.v1.Read.get_account:type_name -> paycore.v1.GetAccountRequest
-	51, // 34: paycore.v1.ReadResult.envelope:type_name -> paycore.v1.Envelope
-	52, // 35: paycore.v1.ReadResult.account:type_name -> paycore.v1.Account
-	20, // 36: paycore.v1.ReadResult.rejected:type_name -> paycore.v1.Rejected
-	21, // 37: paycore.v1.ReadResult.failed:type_name -> paycore.v1.Failed
-	12, // 38: paycore.v1.SubmitBatchRequest.requests:type_name -> paycore.v1.Request
-	13, // 39: paycore.v1.SubmitBatchRequest.reads:type_name -> paycore.v1.Read
-	19, // 40: paycore.v1.SubmitBatchResponse.outcomes:type_name -> paycore.v1.Outcome
-	14, // 41: paycore.v1.SubmitBatchResponse.results:type_name -> paycore.v1.ReadResult
-	12, // 42: paycore.v1.SessionRequest.requests:type_name -> paycore.v1.Request
-	13, // 43: paycore.v1.SessionRequest.reads:type_name -> paycore.v1.Read
-	19, // 44: paycore.v1.SessionResponse.outcomes:type_name -> paycore.v1.Outcome
-	14, // 45: paycore.v1.SessionResponse.results:type_name -> paycore.v1.ReadResult
-	53, // 46: paycore.v1.Outcome.posted:type_name -> paycore.v1.Posted
-	20, // 47: paycore.v1.Outcome.rejected:type_name -> paycore.v1.Rejected
-	21, // 48: paycore.v1.Outcome.failed:type_name -> paycore.v1.Failed
-	20, // 49: paycore.v1.Outcome.partly_paid:type_name -> paycore.v1.Rejected
-	35, // 50: paycore.v1.Rejected.metadata:type_name -> paycore.v1.Rejected.MetadataEntry
-	22, // 51: paycore.v1.Failed.field_violations:type_name -> paycore.v1.FieldViolation
-	54, // 52: paycore.v1.ListPostingsRequest.since_time:type_name -> google.protobuf.Timestamp
-	54, // 53: paycore.v1.ListPostingsRequest.until_time:type_name -> google.protobuf.Timestamp
-	55, // 54: paycore.v1.ListPostingsRequest.kind:type_name -> paycore.v1.JournalKind
-	56, // 55: paycore.v1.ListPostingsRequest.repayment_kind:type_name -> paycore.v1.RepaymentKind
-	57, // 56: paycore.v1.ListPostingsResponse.postings:type_name -> paycore.v1.Posting
-	58, // 57: paycore.v1.ListPostingsResponse.position:type_name -> paycore.v1.Position
-	29, // 58: paycore.v1.BatchListPostingsResponse.statements:type_name -> paycore.v1.AccountPostings
-	26, // 59: paycore.v1.AccountPostings.page:type_name -> paycore.v1.ListPostingsResponse
-	0,  // 60: paycore.v1.LookupOutcomeRequest.operation:type_name -> paycore.v1.Operation
-	1,  // 61: paycore.v1.Payments.OpenAccount:input_type -> paycore.v1.OpenAccountRequest
-	23, // 62: paycore.v1.Payments.GetAccount:input_type -> paycore.v1.GetAccountRequest
-	2,  // 63: paycore.v1.Payments.FreezeAccount:input_type -> paycore.v1.FreezeAccountRequest
-	3,  // 64: paycore.v1.Payments.UnfreezeAccount:input_type -> paycore.v1.UnfreezeAccountRequest
-	4,  // 65: paycore.v1.Payments.CloseAccount:input_type -> paycore.v1.CloseAccountRequest
-	5,  // 66: paycore.v1.Payments.Transfer:input_type -> paycore.v1.TransferRequest
-	6,  // 67: paycore.v1.Payments.MultiTransfer:input_type -> paycore.v1.MultiTransferRequest
-	8,  // 68: paycore.v1.Payments.ReverseTransfer:input_type -> paycore.v1.ReverseTransferRequest
-	9,  // 69: paycore.v1.Payments.PlaceHold:input_type -> paycore.v1.PlaceHoldRequest
-	24, // 70: paycore.v1.Payments.GetHold:input_type -> paycore.v1.GetHoldRequest
-	10, // 71: paycore.v1.Payments.PostHold:input_type -> paycore.v1.PostHoldRequest
-	11, // 72: paycore.v1.Payments.VoidHold:input_type -> paycore.v1.VoidHoldRequest
-	15, // 73: paycore.v1.Payments.SubmitBatch:input_type -> paycore.v1.SubmitBatchRequest
-	17, // 74: paycore.v1.Payments.Session:input_type -> paycore.v1.SessionRequest
-	25, // 75: paycore.v1.Payments.ListPostings:input_type -> paycore.v1.ListPostingsRequest
-	27, // 76: paycore.v1.Payments.BatchListPostings:input_type -> paycore.v1.BatchListPostingsRequest
-	30, // 77: paycore.v1.Payments.LookupOutcome:input_type -> paycore.v1.LookupOutcomeRequest
-	53, // 78: paycore.v1.Payments.OpenAccount:output_type -> paycore.v1.Posted
-	52, // 79: paycore.v1.Payments.GetAccount:output_type -> paycore.v1.Account
-	53, // 80: paycore.v1.Payments.FreezeAccount:output_type -> paycore.v1.Posted
-	53, // 81: paycore.v1.Payments.UnfreezeAccount:output_type -> paycore.v1.Posted
-	53, // 82: paycore.v1.Payments.CloseAccount:output_type -> paycore.v1.Posted
-	53, // 83: paycore.v1.Payments.Transfer:output_type -> paycore.v1.Posted
-	53, // 84: paycore.v1.Payments.MultiTransfer:output_type -> paycore.v1.Posted
-	53, // 85: paycore.v1.Payments.ReverseTransfer:output_type -> paycore.v1.Posted
-	53, // 86: paycore.v1.Payments.PlaceHold:output_type -> paycore.v1.Posted
-	59, // 87: paycore.v1.Payments.GetHold:output_type -> paycore.v1.Hold
-	53, // 88: paycore.v1.Payments.PostHold:output_type -> paycore.v1.Posted
-	53, // 89: paycore.v1.Payments.VoidHold:output_type -> paycore.v1.Posted
-	16, // 90: paycore.v1.Payments.SubmitBatch:output_type -> paycore.v1.SubmitBatchResponse
-	18, // 91: paycore.v1.Payments.Session:output_type -> paycore.v1.SessionResponse
-	26, // 92: paycore.v1.Payments.ListPostings:output_type -> paycore.v1.ListPostingsResponse
-	28, // 93: paycore.v1.Payments.BatchListPostings:output_type -> paycore.v1.BatchListPostingsResponse
-	19, // 94: paycore.v1.Payments.LookupOutcome:output_type -> paycore.v1.Outcome
-	78, // [78:95] is the sub-list for method output_type
-	61, // [61:78] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	42, // 23: paycore.v1.Request.claim_envelope:type_name -> paycore.v1.ClaimEnvelopeRequest
+	43, // 24: paycore.v1.Request.accept_offer:type_name -> paycore.v1.AcceptOfferRequest
+	44, // 25: paycore.v1.Request.return_offer:type_name -> paycore.v1.ReturnOfferRequest
+	45, // 26: paycore.v1.Request.create_transaction:type_name -> paycore.v1.CreateTransactionRequest
+	46, // 27: paycore.v1.Request.post_transaction:type_name -> paycore.v1.PostTransactionRequest
+	47, // 28: paycore.v1.Request.void_transaction:type_name -> paycore.v1.VoidTransactionRequest
+	48, // 29: paycore.v1.Request.reverse_transaction:type_name -> paycore.v1.ReverseTransactionRequest
+	49, // 30: paycore.v1.Request.create_envelope:type_name -> paycore.v1.CreateEnvelopeRequest
+	50, // 31: paycore.v1.Request.signed:type_name -> paycore.v1.SignedRequest
+	13, // 32: paycore.v1.Request.call:type_name -> paycore.v1.BatchedCall
+	51, // 33: paycore.v1.Read.get_envelope:type_name -> paycore.v1.GetEnvelopeRequest
+	24, // 34: paycore.v1.Read.get_account:type_name -> paycore.v1.GetAccountRequest
+	52, // 35: paycore.v1.ReadResult.envelope:type_name -> paycore.v1.Envelope
+	53, // 36: paycore.v1.ReadResult.account:type_name -> paycore.v1.Account
+	21, // 37: paycore.v1.ReadResult.rejected:type_name -> paycore.v1.Rejected
+	22, // 38: paycore.v1.ReadResult.failed:type_name -> paycore.v1.Failed
+	12, // 39: paycore.v1.SubmitBatchRequest.requests:type_name -> paycore.v1.Request
+	14, // 40: paycore.v1.SubmitBatchRequest.reads:type_name -> paycore.v1.Read
+	20, // 41: paycore.v1.SubmitBatchResponse.outcomes:type_name -> paycore.v1.Outcome
+	15, // 42: paycore.v1.SubmitBatchResponse.results:type_name -> paycore.v1.ReadResult
+	12, // 43: paycore.v1.SessionRequest.requests:type_name -> paycore.v1.Request
+	14, // 44: paycore.v1.SessionRequest.reads:type_name -> paycore.v1.Read
+	20, // 45: paycore.v1.SessionResponse.outcomes:type_name -> paycore.v1.Outcome
+	15, // 46: paycore.v1.SessionResponse.results:type_name -> paycore.v1.ReadResult
+	54, // 47: paycore.v1.Outcome.posted:type_name -> paycore.v1.Posted
+	21, // 48: paycore.v1.Outcome.rejected:type_name -> paycore.v1.Rejected
+	22, // 49: paycore.v1.Outcome.failed:type_name -> paycore.v1.Failed
+	21, // 50: paycore.v1.Outcome.partly_paid:type_name -> paycore.v1.Rejected
+	36, // 51: paycore.v1.Rejected.metadata:type_name -> paycore.v1.Rejected.MetadataEntry
+	23, // 52: paycore.v1.Failed.field_violations:type_name -> paycore.v1.FieldViolation
+	55, // 53: paycore.v1.ListPostingsRequest.since_time:type_name -> google.protobuf.Timestamp
+	55, // 54: paycore.v1.ListPostingsRequest.until_time:type_name -> google.protobuf.Timestamp
+	56, // 55: paycore.v1.ListPostingsRequest.kind:type_name -> paycore.v1.JournalKind
+	57, // 56: paycore.v1.ListPostingsRequest.repayment_kind:type_name -> paycore.v1.RepaymentKind
+	58, // 57: paycore.v1.ListPostingsResponse.postings:type_name -> paycore.v1.Posting
+	59, // 58: paycore.v1.ListPostingsResponse.position:type_name -> paycore.v1.Position
+	30, // 59: paycore.v1.BatchListPostingsResponse.statements:type_name -> paycore.v1.AccountPostings
+	27, // 60: paycore.v1.AccountPostings.page:type_name -> paycore.v1.ListPostingsResponse
+	0,  // 61: paycore.v1.LookupOutcomeRequest.operation:type_name -> paycore.v1.Operation
+	1,  // 62: paycore.v1.Payments.OpenAccount:input_type -> paycore.v1.OpenAccountRequest
+	24, // 63: paycore.v1.Payments.GetAccount:input_type -> paycore.v1.GetAccountRequest
+	2,  // 64: paycore.v1.Payments.FreezeAccount:input_type -> paycore.v1.FreezeAccountRequest
+	3,  // 65: paycore.v1.Payments.UnfreezeAccount:input_type -> paycore.v1.UnfreezeAccountRequest
+	4,  // 66: paycore.v1.Payments.CloseAccount:input_type -> paycore.v1.CloseAccountRequest
+	5,  // 67: paycore.v1.Payments.Transfer:input_type -> paycore.v1.TransferRequest
+	6,  // 68: paycore.v1.Payments.MultiTransfer:input_type -> paycore.v1.MultiTransferRequest
+	8,  // 69: paycore.v1.Payments.ReverseTransfer:input_type -> paycore.v1.ReverseTransferRequest
+	9,  // 70: paycore.v1.Payments.PlaceHold:input_type -> paycore.v1.PlaceHoldRequest
+	25, // 71: paycore.v1.Payments.GetHold:input_type -> paycore.v1.GetHoldRequest
+	10, // 72: paycore.v1.Payments.PostHold:input_type -> paycore.v1.PostHoldRequest
+	11, // 73: paycore.v1.Payments.VoidHold:input_type -> paycore.v1.VoidHoldRequest
+	16, // 74: paycore.v1.Payments.SubmitBatch:input_type -> paycore.v1.SubmitBatchRequest
+	18, // 75: paycore.v1.Payments.Session:input_type -> paycore.v1.SessionRequest
+	26, // 76: paycore.v1.Payments.ListPostings:input_type -> paycore.v1.ListPostingsRequest
+	28, // 77: paycore.v1.Payments.BatchListPostings:input_type -> paycore.v1.BatchListPostingsRequest
+	31, // 78: paycore.v1.Payments.LookupOutcome:input_type -> paycore.v1.LookupOutcomeRequest
+	54, // 79: paycore.v1.Payments.OpenAccount:output_type -> paycore.v1.Posted
+	53, // 80: paycore.v1.Payments.GetAccount:output_type -> paycore.v1.Account
+	54, // 81: paycore.v1.Payments.FreezeAccount:output_type -> paycore.v1.Posted
+	54, // 82: paycore.v1.Payments.UnfreezeAccount:output_type -> paycore.v1.Posted
+	54, // 83: paycore.v1.Payments.CloseAccount:output_type -> paycore.v1.Posted
+	54, // 84: paycore.v1.Payments.Transfer:output_type -> paycore.v1.Posted
+	54, // 85: paycore.v1.Payments.MultiTransfer:output_type -> paycore.v1.Posted
+	54, // 86: paycore.v1.Payments.ReverseTransfer:output_type -> paycore.v1.Posted
+	54, // 87: paycore.v1.Payments.PlaceHold:output_type -> paycore.v1.Posted
+	60, // 88: paycore.v1.Payments.GetHold:output_type -> paycore.v1.Hold
+	54, // 89: paycore.v1.Payments.PostHold:output_type -> paycore.v1.Posted
+	54, // 90: paycore.v1.Payments.VoidHold:output_type -> paycore.v1.Posted
+	17, // 91: paycore.v1.Payments.SubmitBatch:output_type -> paycore.v1.SubmitBatchResponse
+	19, // 92: paycore.v1.Payments.Session:output_type -> paycore.v1.SessionResponse
+	27, // 93: paycore.v1.Payments.ListPostings:output_type -> paycore.v1.ListPostingsResponse
+	29, // 94: paycore.v1.Payments.BatchListPostings:output_type -> paycore.v1.BatchListPostingsResponse
+	20, // 95: paycore.v1.Payments.LookupOutcome:output_type -> paycore.v1.Outcome
+	79, // [79:96] is the sub-list for method output_type
+	62, // [62:79] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_payments_proto_init() }
@@ -3216,19 +3290,20 @@ func file_paycore_v1_payments_proto_init() {
 		(*Request_ReverseTransaction)(nil),
 		(*Request_CreateEnvelope)(nil),
 		(*Request_Signed)(nil),
+		(*Request_Call)(nil),
 	}
-	file_paycore_v1_payments_proto_msgTypes[12].OneofWrappers = []any{
+	file_paycore_v1_payments_proto_msgTypes[13].OneofWrappers = []any{
 		(*Read_GetEnvelope)(nil),
 		(*Read_GetAccount)(nil),
 	}
-	file_paycore_v1_payments_proto_msgTypes[13].OneofWrappers = []any{
+	file_paycore_v1_payments_proto_msgTypes[14].OneofWrappers = []any{
 		(*ReadResult_Envelope)(nil),
 		(*ReadResult_Account)(nil),
 		(*ReadResult_Rejected)(nil),
 		(*ReadResult_Failed)(nil),
 	}
-	file_paycore_v1_payments_proto_msgTypes[16].OneofWrappers = []any{}
-	file_paycore_v1_payments_proto_msgTypes[18].OneofWrappers = []any{
+	file_paycore_v1_payments_proto_msgTypes[17].OneofWrappers = []any{}
+	file_paycore_v1_payments_proto_msgTypes[19].OneofWrappers = []any{
 		(*Outcome_Posted)(nil),
 		(*Outcome_Rejected)(nil),
 		(*Outcome_Failed)(nil),
@@ -3240,7 +3315,7 @@ func file_paycore_v1_payments_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_payments_proto_rawDesc), len(file_paycore_v1_payments_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -81,6 +81,15 @@ func (x *Request) LogValue() slog.Value { return slog.StringValue(x.String()) }
 func (x *Request) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
 
 // String hides the sensitive fields.
+func (x *BatchedCall) String() string { return redacted(x) }
+
+// Format prints String for every verb.
+func (x *BatchedCall) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
+
+// LogValue keeps a structured log from reading the fields.
+func (x *BatchedCall) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// String hides the sensitive fields.
 func (x *SubmitBatchRequest) String() string { return redacted(x) }
 
 // Format prints String for every verb.

@@ -57,6 +57,7 @@
         <directory>${wire}/proto</directory>
         <includes>
           <include>additions.txt</include>
+          <include>batched_methods.txt</include>
           <include>paying_methods.txt</include>
         </includes>
         <targetPath>paycore/sdk</targetPath>

@@ -66,12 +66,18 @@ func catalogue(additions map[string]bool) []byte {
 			fmt.Fprintf(out, "%q: true,\n", name)
 		}
 	}
-	out.WriteString("}\n\nvar payingMethods = map[string]bool{\n")
-	for line := range strings.Lines(string(read(protos + "/paying_methods.txt"))) {
+	out.WriteString("}\n")
+	writeSet(out, "payingMethods", "paying_methods.txt")
+	writeSet(out, "batchedMethods", "batched_methods.txt")
+	return out.Bytes()
+}
+
+func writeSet(out *bytes.Buffer, name, file string) {
+	fmt.Fprintf(out, "\nvar %s = map[string]bool{\n", name)
+	for line := range strings.Lines(string(read(protos + "/" + file))) {
 		if !strings.HasPrefix(line, "#") {
 			fmt.Fprintf(out, "%q: true,\n", strings.TrimSpace(line))
 		}
 	}
 	out.WriteString("}\n")
-	return out.Bytes()
 }

@@ -13,11 +13,13 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.net.URI;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
-/** One gateway's channel and session. Callbacks run on gRPC's network threads, so none may block. */
+/** One gateway's channel and sessions. Callbacks run on gRPC's network threads, so none may block. */
 final class Gateway {
   /** The shortest interval that gRPC allows. With the wait for the answer, it detects a dead peer within the default timeout. */
   private static final Duration PING_EVERY = Duration.ofSeconds(10);
@@ -26,8 +28,10 @@ final class Gateway {
   /** gRPC would wait up to two minutes before it dials a gateway again. */
   private static final Duration REDIAL_EVERY = Duration.ofMillis(200);
 
-  /** How long calls go singly after a session was turned down, as it is for a customer's or a merchant's key. */
+  /** How long calls go singly after a session was turned down, as it is for a read-only key. */
   private static final Duration SESSION_PAUSE = Duration.ofSeconds(1);
+
+  private static final Metadata.Key<String> AUTHORIZATION = Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
   /** Gets the result of one attempt, exactly once. */
   interface Reply<R> {
@@ -42,12 +46,16 @@ final class Gateway {
   private final Timer timer;
   private final AtomicLong redialAt = new AtomicLong(System.nanoTime());
   private volatile long sessionsFrom = System.nanoTime();
-  private Session session;
+  /** A customer session or a merchant key may open no session. */
+  private final boolean isRestricted;
+  /** By whether they carry batched calls. */
+  private final Map<Boolean, Session> sessions = new HashMap<>();
 
   @SuppressWarnings("deprecation") // The other way to set a resolver changes the whole JVM.
   Gateway(URI url, ChannelCredentials security, Metadata credentials, Timer timer) {
     this.credentials = credentials;
     this.timer = timer;
+    isRestricted = credentials.containsKey(AUTHORIZATION) && !credentials.get(AUTHORIZATION).startsWith("Bearer pk_");
     name = "the gateway at " + url;
     int port = url.getPort() >= 0 ? url.getPort() : url.getScheme().equals("https") ? 443 : 80;
     String authority = url.getAuthority().contains(":") ? url.getAuthority() : url.getAuthority() + ":" + port;
@@ -76,10 +84,10 @@ final class Gateway {
   /** Makes one attempt, in a frame if it can. */
   <R> void send(Operation<R> operation, long deadline, Reply<R> reply) {
     Runnable singly = () -> Exchange.unary(this, operation.single(), deadline, reply);
-    if (operation.framed() == null || System.nanoTime() - sessionsFrom < 0) {
+    if (operation.framed() == null || isRestricted || System.nanoTime() - sessionsFrom < 0) {
       singly.run();
     } else {
-      session().send(new FrameItem(operation.framed(), deadline, reply, singly));
+      session(operation.framed().request().hasCall()).send(new FrameItem(operation.framed(), deadline, reply, singly));
     }
   }
 
@@ -87,14 +95,15 @@ final class Gateway {
     sessionsFrom = System.nanoTime() + SESSION_PAUSE.toNanos();
   }
 
-  private Session session() {
+  private Session session(boolean isForBatchedCalls) {
     Session fresh;
     synchronized (this) {
+      Session session = sessions.get(isForBatchedCalls);
       if (session != null && !session.isRetired()) {
         return session;
       }
-      fresh = new Session(this);
-      session = fresh;
+      fresh = new Session(this, isForBatchedCalls);
+      sessions.put(isForBatchedCalls, fresh);
     }
     // Starting a call can run the callbacks of others, so no lock may be held.
     fresh.open();

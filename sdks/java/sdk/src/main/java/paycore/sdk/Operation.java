@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import paycore.v1.PaymentsOuterClass.BatchedCall;
 import paycore.v1.PaymentsOuterClass.MultiTransferRequest;
 import paycore.v1.PaymentsOuterClass.Request;
 import paycore.v1.SignedCallsGrpc;
@@ -30,8 +31,11 @@ record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, F
 
   /** The field of a frame's item that takes each type of request. Every such method answers with {@code Posted}. */
   private static final Map<Descriptor, FieldDescriptor> COMMANDS = Request.getDescriptor().getFields().stream()
-      .filter(field -> field.getNumber() != Request.SIGNED_FIELD_NUMBER)
+      .filter(field -> field.getNumber() != Request.SIGNED_FIELD_NUMBER && field.getNumber() != Request.CALL_FIELD_NUMBER)
       .collect(Collectors.toUnmodifiableMap(FieldDescriptor::getMessageType, field -> field));
+
+  /** The paths of the methods that a {@link BatchedCall} can name. */
+  private static final Set<String> BATCHED = Set.copyOf(Tables.rows("batched_methods.txt"));
 
   private static final Set<String> SIGNED_IN_FRAMES = Set.of("Transfer", "MultiTransfer", "PlaceHold", "CreateEnvelope");
 
@@ -67,9 +71,9 @@ record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, F
     Metadata headers = settings.headers();
     Set<String> additions = Additions.of(request, headers);
     // A session has one set of headers for all its frames.
-    boolean fitsFrame = COMMANDS.containsKey(type) && headers.keys().isEmpty() && request.getSerializedSize() <= FRAMED_BYTES_MAX;
+    boolean fitsFrame = headers.keys().isEmpty() && request.getSerializedSize() <= FRAMED_BYTES_MAX;
     if (settings.device() == null || key == null) {
-      Framed framed = fitsFrame ? frame(COMMANDS.get(type), request, additions) : null;
+      Framed framed = fitsFrame ? frame(method, request, additions) : null;
       return new Operation<>(repetition, key, new Single<>(method, request, headers, additions, response -> response), framed, payment);
     }
     SignedRequest signed = settings.device().sign("/" + method.getFullMethodName(), request.toByteString());
@@ -102,6 +106,20 @@ record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, F
     }
     return value instanceof List<?> items ? items.stream().anyMatch(item -> hasBrokenKey(name, item))
         : name.contains(Repetition.KEY_FIELD) && value.toString().codePoints().anyMatch(c -> Character.getType(c) == Character.SURROGATE);
+  }
+
+  /** Null if no frame takes the method. */
+  private static Framed frame(MethodDescriptor<?, ?> method, Message request, Set<String> additions) {
+    FieldDescriptor command = COMMANDS.get(request.getDescriptorForType());
+    if (command != null) {
+      return frame(command, request, additions);
+    }
+    String path = "/" + method.getFullMethodName();
+    if (!BATCHED.contains(path)) {
+      return null;
+    }
+    BatchedCall call = BatchedCall.newBuilder().setMethod(path).setRequest(request.toByteString()).build();
+    return frame(Request.getDescriptor().findFieldByNumber(Request.CALL_FIELD_NUMBER), call, additions);
   }
 
   private static Framed frame(FieldDescriptor command, Message request, Set<String> additions) {

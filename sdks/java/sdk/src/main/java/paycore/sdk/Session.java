@@ -22,6 +22,9 @@ import paycore.v1.PaymentsOuterClass.SessionResponse;
  * <p>An item leaves at once while no frame is in flight, so a lone caller waits for nothing. Otherwise items gather until a frame
  * is answered, or for {@link #GATHER_MAX}, so that a slow shard's frames do not hold up new ones.
  *
+ * <p>Repayments, top-ups, charges, their payments and refunds have a session of their own, in which each is a frame by itself. So
+ * they keep their priority, and a slow one holds up no other.
+ *
  * <p>A session resends nothing: each {@link Call} retries by itself. A <i>retired</i> session takes no more items, and ends after its
  * last frame.
  */
@@ -42,6 +45,7 @@ final class Session extends ClientCall.Listener<SessionResponse> {
   private record Frame(List<FrameItem> items, Future<?> expiry) {}
 
   private final Gateway gateway;
+  private final int frameItemsMax;
 
   /** Yields why the stream was not opened, if so. No frame is sent before, so a refusal leaves no doubt about any item. */
   private final CompletableFuture<Optional<Fault>> opened = new CompletableFuture<>();
@@ -55,8 +59,9 @@ final class Session extends ClientCall.Listener<SessionResponse> {
   private volatile Connection connection;
   private volatile boolean isRetired;
 
-  Session(Gateway gateway) {
+  Session(Gateway gateway, boolean isForBatchedCalls) {
     this.gateway = gateway;
+    frameItemsMax = isForBatchedCalls ? 1 : FRAME_ITEMS_MAX;
   }
 
   void open() {
@@ -103,7 +108,7 @@ final class Session extends ClientCall.Listener<SessionResponse> {
     }
     gathered.add(item);
     gatheredBytes += item.framed().request().getSerializedSize();
-    if (inFlight.isEmpty() || gathered.size() >= FRAME_ITEMS_MAX || gatheredBytes >= FRAME_BYTES_MAX) {
+    if (inFlight.isEmpty() || gathered.size() >= frameItemsMax || gatheredBytes >= FRAME_BYTES_MAX) {
       flush();
     } else if (gatherTimer == null) {
       gatherTimer = gateway.timer().after(GATHER_MAX, this::flush);

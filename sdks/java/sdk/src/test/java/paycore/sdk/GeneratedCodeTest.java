@@ -94,7 +94,8 @@ class GeneratedCodeTest {
   void eachCommandOfAFrameStandsForOneMethod() throws Exception {
     List<MethodDescriptor<?, ?>> methods = unaryMethods();
     for (FieldDescriptor command : Request.getDescriptor().getFields()) {
-      assertEquals(1, methods.stream().filter(method -> requestOf(method) == command.getMessageType()).count(), command.getName());
+      long taking = methods.stream().filter(method -> requestOf(method) == command.getMessageType()).count();
+      assertEquals(command.getNumber() == Request.CALL_FIELD_NUMBER ? 0 : 1, taking, command.getName());
     }
   }
 

@@ -9,6 +9,7 @@ import static paycore.sdk.FakeGateway.coded;
 import io.grpc.Context;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status.Code;
 import java.net.URI;
 import java.time.Duration;
@@ -17,12 +18,17 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import paycore.v1.ChargesGrpc;
+import paycore.v1.ChargesOuterClass.CreateChargeRequest;
+import paycore.v1.PaymentsOuterClass.BatchedCall;
 import paycore.v1.PaymentsOuterClass.Outcome;
 import paycore.v1.PaymentsOuterClass.Request;
 import paycore.v1.PaymentsOuterClass.TransferRequest;
 import paycore.v1.Resources.Posted;
 
 class SessionTest extends FakeCluster {
+  private static final MethodDescriptor<CreateChargeRequest, Posted> CREATE_CHARGE = ChargesGrpc.getCreateChargeMethod();
+
   private static Outcome echo(Request request) {
     return Outcome.newBuilder().setPosted(Posted.newBuilder().setTransfer(request.getTransfer().getIdempotencyKey())).build();
   }
@@ -67,6 +73,36 @@ class SessionTest extends FakeCluster {
     assertEquals(List.of(1, 1_024, 1_024, 51), frames.stream().map(frame -> frame.frame().getRequestsCount()).toList());
     frames.forEach(frame -> frame.answerAll(POSTED));
     gateways.close();
+  }
+
+  @Test
+  void chargesShareASessionAndDoNotWaitForEachOther() throws Exception {
+    PaycoreClient client = client(first);
+    var charges = IntStream.range(0, 50).mapToObj(index -> CreateChargeRequest.newBuilder().setIdempotencyKey("k" + index).build());
+    var calls = charges.map(charge -> client.callAsync(CREATE_CHARGE, charge)).toList();
+    List<FakeGateway.Received> frames = frames(calls.size());
+    assertEquals(calls.size(), frames.size());
+    for (FakeGateway.Received frame : frames.reversed()) {
+      assertEquals(frames.getFirst().call(), frame.call());
+      BatchedCall call = frame.frame().getRequests(0).getCall();
+      assertEquals("/paycore.v1.Charges/CreateCharge", call.getMethod());
+      frame.answerAll(POSTED);
+      String key = CreateChargeRequest.parseFrom(call.getRequest()).getIdempotencyKey();
+      assertEquals(POSTED.getPosted(), calls.get(Integer.parseInt(key.substring(1))).get());
+    }
+  }
+
+  @Test
+  void aChargeGoesSinglyToAnOlderGatewayOrWithAMerchantKey() throws Exception {
+    first.lacks.add("paycore.v1.Request.call");
+    var call = client(first).callAsync(CREATE_CHARGE, CreateChargeRequest.getDefaultInstance());
+    first.next(CREATE_CHARGE).respond(POSTED.getPosted());
+    assertEquals(POSTED.getPosted(), call.get());
+    try (PaycoreClient merchant = PaycoreClient.builder(second.url()).apiKey("pmk_test").timeout(Duration.ofSeconds(45)).build()) {
+      call = merchant.callAsync(CREATE_CHARGE, CreateChargeRequest.getDefaultInstance());
+      second.next(CREATE_CHARGE).respond(POSTED.getPosted());
+      assertEquals(POSTED.getPosted(), call.get());
+    }
   }
 
   @Test
