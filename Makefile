@@ -225,10 +225,12 @@ membership: next-level
 	PAYCORE_MEMBERSHIP_STEPS=$(STEPS) PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore \
 		$(TEST) --test system -- --ignored --nocapture random_steps
 
+OPTIMISE_ALL = --config 'profile.count.package."*".opt-level=3'
+
 # The instructions that payments take, against the accepted counts. ACCEPT=1 keeps the new counts; say why in the commit.
-# GATEWAY=1 also counts reading and answering a request, which takes much longer to build.
+# GATEWAY=1 also counts the gateway's work. It takes much longer to build, because an HTTP call needs most libraries optimised.
 instructions:
-	cargo run --profile count -p micro $(if $(GATEWAY),,--no-default-features) -- $(if $(ACCEPT),accept,check) bench/micro/instructions.txt
+	cargo run --profile count -p micro $(if $(GATEWAY),$(OPTIMISE_ALL),--no-default-features) -- $(if $(ACCEPT),accept,check) bench/micro/instructions.txt
 
 # Licences, duplicate versions and advisories. The advisory database is fetched from the network.
 deny:

@@ -34,6 +34,12 @@ pub(crate) fn end_part(name: &str) {
     writeln!(io::stdout(), "{name}").expect("standard output is open");
 }
 
+/// Like [`end_part`], for a part that has another number of operations than the usual one.
+#[cfg(feature = "gateway")]
+pub(crate) fn end_part_of(name: &str, operations: usize) {
+    end_part(&format!("{name} {operations}"));
+}
+
 /// Runs this program under callgrind, once for each workload.
 ///
 /// # Errors
@@ -57,11 +63,16 @@ pub fn count_all() -> Result<Counts, Box<dyn Error>> {
         if !output.status.success() {
             return Err(format!("{workload}: {}", String::from_utf8_lossy(&output.stderr)).into());
         }
-        for (part, number) in String::from_utf8(output.stdout)?.lines().zip(1_u32..) {
+        for (line, number) in String::from_utf8(output.stdout)?.lines().zip(1_u32..) {
+            let (part, operations) = match line.split_once(' ') {
+                Some((part, operations)) => (part, operations.parse()?),
+                None => (line, OPERATIONS),
+            };
             let dump = fs::read_to_string(dir.path().join(format!("part.{number}")));
-            let total = dump.ok().and_then(|dump| total(&dump)).filter(|total| *total > OPERATIONS);
-            let total = total.ok_or_else(|| format!("{part}: callgrind counted nothing"))?;
-            counts.insert(part.to_owned(), total / OPERATIONS);
+            let each = dump.ok().and_then(|dump| total(&dump)?.checked_div(operations));
+            let each = each.filter(|each| *each > 0);
+            let each = each.ok_or_else(|| format!("{part}: callgrind counted nothing"))?;
+            counts.insert(part.to_owned(), each);
         }
     }
     Ok(counts)

@@ -14,7 +14,10 @@ mod festival;
 mod gateway;
 mod history;
 #[cfg(feature = "gateway")]
+mod http;
+#[cfg(feature = "gateway")]
 mod leader;
+mod tables;
 mod work;
 mod workloads;
 

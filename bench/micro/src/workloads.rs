@@ -36,8 +36,11 @@ pub const WORKLOADS: &[(&str, fn())] = &[
     ("greeted-share-of-3", || festival::greeted_claims(3)),
     ("greeted-share-of-100", || festival::greeted_claims(100)),
     ("checkout", checkouts),
+    ("tables", crate::tables::use_tables),
     #[cfg(feature = "gateway")]
     ("gateway", crate::gateway::read_and_answer),
+    #[cfg(feature = "gateway")]
+    ("http", crate::http::count_all),
     #[cfg(feature = "gateway")]
     ("leader", crate::leader::answer_crowd),
     #[cfg(feature = "gateway")]

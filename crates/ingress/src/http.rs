@@ -60,5 +60,6 @@ mod signed;
 mod trace;
 mod transfers;
 
+pub use app::path_parameters;
 pub(crate) use batch::Batches;
 pub(crate) use server::serve;

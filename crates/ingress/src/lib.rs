@@ -20,6 +20,7 @@ mod web;
 mod worker;
 
 pub use hosts::AllowedHosts;
+pub use http::path_parameters;
 pub use server::Gateway;
 pub use threads::WorkerProbe;
 pub use web::Web;

@@ -89,7 +89,13 @@ pub(super) fn template(request: &HttpRequest) -> Option<&'static str> {
 
 /// The values of the parameters in the request's path, in order.
 pub(super) fn parameters(request: &HttpRequest) -> Vec<&str> {
-    let found = PATHS.find(request.match_info().as_str());
+    path_parameters(request.match_info().as_str())
+}
+
+/// Finds the route of an HTTP path, and returns the values of its parameters in order.
+#[must_use]
+pub fn path_parameters(path: &str) -> Vec<&str> {
+    let found = PATHS.find(path);
     found.map(|(_, values)| values.iter().map(|(_, value)| value).collect()).unwrap_or_default()
 }
 

@@ -51,7 +51,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("sim", "access client consensus gateway ledger products runtime shard storage wire"),
     ("jepsen-tests", "client launcher wire"),
-    ("micro", "ledger products storage wire consensus shard"),
+    ("micro", "consensus gateway ingress ledger products shard storage transcode wire"),
 ];
 
 /// Dependencies that each crate must never have, even transitively. For example, the ledger does no
