@@ -6,16 +6,16 @@
 //! see. Calls with an API key need no guard.
 
 use access::{Remote, TokenKind};
-use bytes::Bytes;
-use futures::future::ready;
 use gateway::{AUTHORIZATION, Admitted, Grant, Outer, PROOF, TENANT, deadline, refused};
 use http_body_util::{BodyExt, Full, Limited};
+use prost::Message;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::request::Builder;
-use tonic::codegen::http::{HeaderMap, HeaderValue, Request, Response};
+use tonic::codegen::http::{HeaderValue, Request, Response};
 use transcode::{
-    Audience, DynamicMessage, MethodDescriptor, Route, Value, enum_value, field_name, method_at,
+    AnyMessage, Audience, DynamicMessage, MethodDescriptor, Route, enum_value, field_name,
+    method_at, own_rows,
 };
 use wire::catalogue::Kind;
 use wire::convert::{Forbidden, Refusal};
@@ -24,7 +24,7 @@ use wire::status::{self, DecodedStatus};
 use wire::strict::check_lists;
 
 use crate::dispatch::Services;
-use crate::in_process::{frame, message_of, unframe};
+use crate::in_process::{frame, message_of, unary_response, unframe};
 
 /// The largest request, as on a derived HTTP route.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
@@ -81,6 +81,10 @@ fn forbidden(why: Forbidden) -> Status {
     refused(Refusal::PermissionDenied(why))
 }
 
+fn internal(why: impl std::fmt::Display) -> Status {
+    Status::internal(why.to_string())
+}
+
 fn text(message: &DynamicMessage, field: &str) -> Option<String> {
     message.get_field_by_name(field)?.as_str().map(str::to_owned)
 }
@@ -117,7 +121,7 @@ impl Services {
         head.headers.remove("content-length");
         head.extensions.insert(Admitted(grant.clone()));
         // The method gets the message that was checked, not the bytes that were sent.
-        let call = Request::from_parts(head, Body::new(Full::new(frame(&request))));
+        let call = Request::from_parts(head, Body::new(Full::new(frame(&request.encode_to_vec()))));
         let Ok(response) = self.clone().route(call).await;
         if method.is_server_streaming() {
             return Ok(response);
@@ -154,7 +158,11 @@ impl Services {
                 Some(name) if !parties.is_empty() => {
                     let resource = self.read(grant, &name, outer.clone()).await?;
                     let resource = resource.ok_or_else(not_own)?;
-                    parties.split('|').filter_map(|party| text(&resource, party)).collect()
+                    parties
+                        .split('|')
+                        .filter_map(|party| resource.text(party))
+                        .map(str::to_owned)
+                        .collect()
                 }
                 name => Vec::from_iter(name),
             };
@@ -172,13 +180,13 @@ impl Services {
         grant: &Grant,
         name: &str,
         outer: Outer,
-    ) -> Result<Option<DynamicMessage>, Status> {
+    ) -> Result<Option<AnyMessage>, Status> {
         let collection = COLLECTIONS.iter().find(|(prefix, _)| name.starts_with(prefix));
         let name = [collection.map_or("", |(_, collection)| collection), name].concat();
         let Some((route, ids)) = Route::reading(&name) else { return Ok(None) };
         let request = route.decode(&ids, "", None, &[]).map_err(refused)?.message;
         let response = self.admit(grant, route, &request, None, outer).await?;
-        decode(&route.method, message_of(response).await?).map(Some)
+        Ok(Some(AnyMessage::new(&route.method.output(), message_of(response).await?)))
     }
 
     /// Calls a method for an authenticated caller, with the checks and filters that its own gRPC call would pass. `head` has the
@@ -187,16 +195,16 @@ impl Services {
         &self,
         grant: &Grant,
         route: &Route,
-        request: &DynamicMessage,
+        request: &AnyMessage,
         head: Option<Builder>,
         outer: Outer,
-    ) -> Result<DynamicMessage, Status> {
+    ) -> Result<AnyMessage, Status> {
         if grant.token_kind().is_none() {
             let response = self.admit(grant, route, request, head, outer).await?;
-            return decode(&route.method, message_of(response).await?);
+            return Ok(AnyMessage::new(&route.method.output(), message_of(response).await?));
         }
         let rule = rule(grant, &route.method).map_err(refused)?;
-        self.check(grant, rule, request, outer.clone()).await?;
+        self.check(grant, rule, &request.reflected().map_err(internal)?, outer.clone()).await?;
         let response = self.admit(grant, route, request, head, outer).await?;
         shown(grant, rule, &route.method, response).await
     }
@@ -205,23 +213,19 @@ impl Services {
         &self,
         grant: &Grant,
         route: &Route,
-        request: &DynamicMessage,
+        request: &AnyMessage,
         head: Option<Builder>,
         outer: Outer,
     ) -> Result<Response<Body>, Status> {
         let mut call = head
             .unwrap_or_else(|| Request::post(route.grpc_path()))
             .extension(Admitted(grant.clone()))
-            .body(Body::new(Full::new(frame(request))))
-            .map_err(|why| Status::internal(why.to_string()))?;
+            .body(Body::new(Full::new(frame(request.bytes()))))
+            .map_err(internal)?;
         call.headers_mut().remove(PROOF);
         let Ok(response) = outer.scope(async { self.clone().route(call).await }).await;
         Ok(response)
     }
-}
-
-fn decode(method: &MethodDescriptor, bytes: Bytes) -> Result<DynamicMessage, Status> {
-    DynamicMessage::decode(method.output(), bytes).map_err(|why| Status::internal(why.to_string()))
 }
 
 /// A unary response's message, without what the caller may not see.
@@ -230,20 +234,17 @@ async fn shown(
     rule: &AccessRule,
     method: &MethodDescriptor,
     response: Response<Body>,
-) -> Result<DynamicMessage, Status> {
-    let bytes = message_of(response).await;
-    let mut message = decode(method, bytes.map_err(|status| without_details(rule, status))?)?;
+) -> Result<AnyMessage, Status> {
+    let bytes = message_of(response).await.map_err(|status| without_details(rule, status))?;
+    let mut message = AnyMessage::new(&method.output(), bytes);
     if !rule.own_rows.is_empty() {
-        let is_own = |row: &Value| {
-            let party = row.as_message().and_then(|row| text(row, &rule.own_rows));
-            party.is_some_and(|party| grant.owns(&party))
-        };
-        for rows in message.fields_mut().filter_map(|(_, value)| value.as_list_mut()) {
-            rows.retain(is_own);
-        }
+        message =
+            own_rows(&message, &rule.own_rows, |party| grant.owns(party)).map_err(internal)?;
     }
-    audience(grant).into_iter().for_each(|audience| audience.redact(&mut message));
-    Ok(message)
+    match audience(grant) {
+        Some(audience) => audience.redact(message).map_err(internal),
+        None => Ok(message),
+    }
 }
 
 /// Like [`shown`], as a gRPC response.
@@ -254,13 +255,7 @@ async fn filter(
     response: Response<Body>,
 ) -> Result<Response<Body>, Status> {
     let headers = response.headers().clone();
-    let message = shown(grant, rule, method, response).await?;
-    let mut trailers = HeaderMap::new();
-    Status::ok("").add_header(&mut trailers)?;
-    let body = Full::new(frame(&message)).with_trailers(ready(Some(Ok(trailers))));
-    let mut response = Response::new(Body::new(body));
-    *response.headers_mut() = headers;
-    Ok(response)
+    unary_response(headers, frame(shown(grant, rule, method, response).await?.bytes()))
 }
 
 /// A rejection's message and metadata can reveal another account's balance or limit.

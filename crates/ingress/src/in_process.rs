@@ -3,12 +3,12 @@
 //! This is how a derived HTTP route runs. The method authenticates the call and checks its scope, as it does for any caller.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use futures::future::ready;
 use gateway::Outer;
 use http_body_util::{BodyExt, Full};
-use prost::Message;
 use tonic::body::Body;
 use tonic::codegen::Service;
-use tonic::codegen::http::{Request, Response};
+use tonic::codegen::http::{HeaderMap, Request, Response};
 use tonic::{Code, Status};
 
 use crate::dispatch::Services;
@@ -21,7 +21,7 @@ impl Services {
     pub(crate) async fn call_in_process(
         mut self,
         outer: Outer,
-        request: Request<&impl Message>,
+        request: Request<&[u8]>,
     ) -> Result<Bytes, Status> {
         let request = request.map(|message| Body::new(Full::new(frame(message))));
         let Ok(response) = outer.scope(async { self.call(request).await }).await;
@@ -52,11 +52,20 @@ fn check(status: Option<Status>) -> Result<(), Status> {
     status.filter(|status| status.code() != Code::Ok).map_or(Ok(()), Err)
 }
 
-pub(crate) fn frame(message: &impl Message) -> Bytes {
-    let message = message.encode_to_vec();
+pub(crate) fn frame(message: &[u8]) -> Bytes {
     let mut frame = BytesMut::with_capacity(message.len().saturating_add(PREFIX_BYTES));
     frame.put_u8(0);
     frame.put_u32(u32::try_from(message.len()).unwrap_or(u32::MAX));
-    frame.put_slice(&message);
+    frame.put_slice(message);
     frame.freeze()
+}
+
+/// A successful response with one framed message.
+pub(crate) fn unary_response(headers: HeaderMap, message: Bytes) -> Result<Response<Body>, Status> {
+    let mut trailers = HeaderMap::new();
+    Status::ok("").add_header(&mut trailers)?;
+    let mut response =
+        Response::new(Body::new(Full::new(message).with_trailers(ready(Some(Ok(trailers))))));
+    *response.headers_mut() = headers;
+    Ok(response)
 }

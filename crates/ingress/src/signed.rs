@@ -5,27 +5,25 @@
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
-use bytes::Bytes;
-use futures::future::ready;
 use gateway::refused;
 use http_body_util::{BodyExt, Full, Limited};
+use prost::Message;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::Service;
-use tonic::codegen::http::{HeaderMap, Request, Response, Uri};
-use wire::Encoded;
+use tonic::codegen::http::{Request, Response, Uri};
 use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
 use wire::strict::{Incoming, Unreadable};
 
 use crate::dispatch::Services;
-use crate::in_process::{frame, message_of, unframe};
+use crate::in_process::{frame, message_of, unary_response, unframe};
 
 /// The largest signed request, as on a derived HTTP route.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
 
 /// The methods that take an idempotency key.
-static WRITES: LazyLock<HashSet<String>> = LazyLock::new(|| {
+static WRITES: LazyLock<HashSet<&str>> = LazyLock::new(|| {
     transcode::routes()
         .iter()
         .filter(|route| route.takes_key())
@@ -49,7 +47,8 @@ impl Services {
             }
         };
         let v1::SignedRequest { method, request, signature } = signed;
-        let Some(uri) = method.parse::<Uri>().ok().filter(|_| WRITES.contains(&method)) else {
+        let Some(uri) = method.parse::<Uri>().ok().filter(|_| WRITES.contains(method.as_str()))
+        else {
             let expected = "the path of a method that takes an idempotency key";
             return Err(refused(Refusal::field(
                 "method",
@@ -61,20 +60,10 @@ impl Services {
         head.extensions.insert(signature.map_err(refused)?);
         head.headers.remove("content-length");
         head.uri = uri;
-        let request = Body::new(Full::new(frame(&Encoded::from(request))));
+        let request = Body::new(Full::new(frame(&request)));
         let Ok(response) = self.call(Request::from_parts(head, request)).await;
         let headers = response.headers().clone();
         let response = v1::SignedResponse { response: message_of(response).await?.into() };
-        unary_response(headers, frame(&response))
+        unary_response(headers, frame(&response.encode_to_vec()))
     }
-}
-
-/// A successful response with one framed message.
-pub(crate) fn unary_response(headers: HeaderMap, message: Bytes) -> Result<Response<Body>, Status> {
-    let mut trailers = HeaderMap::new();
-    Status::ok("").add_header(&mut trailers)?;
-    let mut response =
-        Response::new(Body::new(Full::new(message).with_trailers(ready(Some(Ok(trailers))))));
-    *response.headers_mut() = headers;
-    Ok(response)
 }

@@ -3,12 +3,14 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
 
-use prost_reflect::{DynamicMessage, MethodDescriptor, ReflectMessage, Value};
+use prost_reflect::{DynamicMessage, MethodDescriptor, ReflectMessage};
 use strum::{EnumIter, IntoEnumIterator as _};
 use wire::proto::v1::AccessRule;
 
 use crate::descriptors::{POOL, methods};
-use crate::field::{Field, Form, fields};
+use crate::field::{Cardinality, Field, FieldSet, Form, Table, fields, tables};
+use crate::message::AnyMessage;
+use crate::records::{Malformed, Nested, Raw, put_bytes, records};
 
 /// The rules of each method, by its full name.
 static RULES: LazyLock<HashMap<String, Vec<(Audience, AccessRule)>>> = LazyLock::new(|| {
@@ -19,14 +21,17 @@ static RULES: LazyLock<HashMap<String, Vec<(Audience, AccessRule)>>> = LazyLock:
     methods().map(rules).collect()
 });
 
-/// The fields of each message that are hidden from customers, or contain one that is.
-static HIDING: LazyLock<HashMap<String, Vec<&'static Field>>> = LazyLock::new(|| {
-    let hiding = POOL.all_messages().map(|message| {
-        let hiding = fields(&message).iter().filter(|it| hides(it, &mut HashSet::new()));
-        (message.full_name().to_owned(), hiding.collect())
-    });
-    hiding.collect()
+/// The fields of each table that are hidden from customers, or contain one that is.
+static HIDING: LazyLock<Vec<FieldSet>> = LazyLock::new(|| {
+    let hiding = |table: &'static Table| {
+        table.fields.iter().filter(|field| hides(field, &mut HashSet::new())).collect()
+    };
+    tables().iter().map(hiding).collect()
 });
+
+fn hiding(table: &Table) -> FieldSet {
+    *HIDING.get(table.place).expect("every table has its set")
+}
 
 fn hides(field: &'static Field, seen: &mut HashSet<&'static str>) -> bool {
     field.rule.hidden_from_customers
@@ -72,28 +77,65 @@ impl Audience {
         matches!(self, Self::Merchant)
     }
 
-    /// Clears the fields of a response, at any depth, that this audience may not see.
-    pub fn redact(self, message: &mut DynamicMessage) {
-        if self.sees_hidden_fields() {
-            return;
+    /// A response without the fields, at any depth, that this audience may not see.
+    ///
+    /// # Errors
+    /// If the bytes do not fit their type.
+    pub fn redact(self, message: AnyMessage) -> Result<AnyMessage, Malformed> {
+        if self.sees_hidden_fields() || hiding(message.table) == FieldSet::default() {
+            return Ok(message);
         }
-        for field in HIDING.get(message.descriptor().full_name()).into_iter().flatten() {
-            if field.rule.hidden_from_customers {
-                message.clear_field(&field.descriptor);
-            } else if message.has_field(&field.descriptor) {
-                match message.get_field_mut(&field.descriptor) {
-                    Value::List(items) => items.iter_mut().for_each(|item| self.redact_value(item)),
-                    Value::Map(items) => items.values_mut().for_each(|it| self.redact_value(it)),
-                    value => self.redact_value(value),
-                }
-            }
+        let mut shown = Vec::with_capacity(message.bytes.len());
+        copy_shown(message.table, &message.bytes, &mut shown)?;
+        Ok(AnyMessage { bytes: shown.into(), ..message })
+    }
+}
+
+fn copy_shown(table: &Table, bytes: &[u8], to: &mut Vec<u8>) -> Result<(), Malformed> {
+    let hiding = hiding(table);
+    for record in records(bytes) {
+        let (number, raw) = record?;
+        let Some(field) = table.field(number) else { continue };
+        if !hiding.contains(field) {
+            copy(field, raw, to);
+        } else if let Some(table) = field.table()
+            && !field.rule.hidden_from_customers
+            && field.cardinality != Cardinality::Map
+        {
+            let nested = Nested::open(number, to);
+            copy_shown(table, raw.bytes()?, to)?;
+            nested.close(to);
         }
     }
+    Ok(())
+}
 
-    fn redact_value(self, value: &mut Value) {
-        if let Some(message) = value.as_message_mut() {
-            self.redact(message);
+/// A response whose lists keep only the rows in which the field `party` is the caller's own.
+///
+/// # Errors
+/// If the bytes do not fit their type.
+pub fn own_rows(
+    message: &AnyMessage,
+    party: &str,
+    is_own: impl Fn(&str) -> bool,
+) -> Result<AnyMessage, Malformed> {
+    let mut shown = Vec::with_capacity(message.bytes.len());
+    for record in records(&message.bytes) {
+        let (number, raw) = record?;
+        let Some(field) = message.table.field(number) else { continue };
+        if field.cardinality != Cardinality::List
+            || message.child(field, raw).is_some_and(|row| row.text(party).is_some_and(&is_own))
+        {
+            copy(field, raw, &mut shown);
         }
+    }
+    Ok(AnyMessage { table: message.table, bytes: shown.into() })
+}
+
+fn copy(field: &Field, raw: Raw<'_>, to: &mut Vec<u8>) {
+    match raw {
+        Raw::Number(value) => field.put_unsigned(field.number, value, to),
+        Raw::Bytes(bytes) => put_bytes(field.number, bytes, to),
     }
 }
 

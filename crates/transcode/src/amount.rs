@@ -3,9 +3,11 @@
 //! The reader stores the number in `units_minor`, so both forms are the same request and a retry may use either. The message
 //! has no place for the currency. It is kept aside, and the gateway checks it before it calls the method.
 
-use prost_reflect::{DynamicMessage, ReflectMessage};
 use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
+
+use crate::field::{Cardinality, Field};
+use crate::message::AnyMessage;
 
 /// An `amount` that was sent in place of `units_minor`.
 #[derive(Debug)]
@@ -43,12 +45,15 @@ impl SentAmount {
 
 /// A message's `currency_code`, or that of its first `Money` field. `None` if its type has neither.
 #[must_use]
-pub fn currency_of(message: &DynamicMessage) -> Option<String> {
-    if let Some(code) = message.get_field_by_name("currency_code") {
-        return code.as_str().map(str::to_owned);
+pub fn currency_of(message: &AnyMessage) -> Option<String> {
+    if let Some(code) = message.table.field_named("currency_code") {
+        return message.text_of(code).map(str::to_owned);
     }
-    let money = message.descriptor().fields().find(|field| {
-        field.kind().as_message().is_some_and(|kind| kind.full_name() == "paycore.v1.Money")
-    })?;
-    currency_of(message.get_field(&money).as_message()?)
+    let is_money = |field: &&Field| {
+        field.cardinality != Cardinality::Map
+            && field.table().is_some_and(|it| it.descriptor.full_name() == "paycore.v1.Money")
+    };
+    let money = message.table.fields.iter().filter(is_money).min_by_key(|field| field.number)?;
+    let value = message.last(money).unwrap_or(money.empty());
+    currency_of(&message.child(money, value).filter(|_| money.cardinality == Cardinality::Single)?)
 }

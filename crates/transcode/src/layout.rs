@@ -3,9 +3,12 @@
 //! A message has one member for each field, with two exceptions. A message with a next cursor is a page: its list is called
 //! `data`, and it has `has_more`. An event is a CloudEvent: its attributes are at the top, and all else is under `data`.
 
-use prost_reflect::MessageDescriptor;
+use std::sync::LazyLock;
 
-use crate::field::{Field, fields};
+use crate::field::{Cardinality, Field, Table, tables};
+
+static LAYOUTS: LazyLock<Vec<Vec<Member>>> =
+    LazyLock::new(|| tables().iter().map(lay_out).collect());
 
 /// The fields of an event that are CloudEvents attributes.
 const ATTRIBUTES: [&str; 5] = ["id", "source", "type", "subject", "time"];
@@ -29,18 +32,22 @@ pub(crate) enum IfEmpty {
     Omit,
 }
 
-pub(crate) fn members(message: &MessageDescriptor) -> Vec<Member> {
-    let all = fields(message);
-    if message.full_name() == "paycore.v1.Event" {
+pub(crate) fn members(table: &Table) -> &'static [Member] {
+    LAYOUTS.get(table.place).expect("every table has a layout")
+}
+
+fn lay_out(table: &'static Table) -> Vec<Member> {
+    let all = table.fields.as_slice();
+    if table.descriptor.full_name() == "paycore.v1.Event" {
         return cloud_event(all);
     }
     let mut members: Vec<_> = all.iter().map(member).collect();
-    if let Some(cursor) = next_cursor(message) {
-        let list = all.iter().position(|field| field.descriptor.is_list());
+    if let Some(cursor) = next_cursor(all) {
+        let list = all.iter().position(|field| field.cardinality == Cardinality::List);
         if let Some((name, _)) = list.and_then(|index| members.get_mut(index)) {
             *name = "data";
         }
-        if message.get_field_by_name("has_more").is_none() {
+        if table.field_named("has_more").is_none() {
             members.push(("has_more", Source::HasMore(cursor)));
         }
     }
@@ -48,8 +55,8 @@ pub(crate) fn members(message: &MessageDescriptor) -> Vec<Member> {
 }
 
 /// The cursor field of a page.
-pub(crate) fn next_cursor(message: &MessageDescriptor) -> Option<&'static Field> {
-    fields(message).iter().find(|field| field.name == "next_cursor")
+pub(crate) fn next_cursor(fields: &[Field]) -> Option<&Field> {
+    fields.iter().find(|field| field.name == "next_cursor")
 }
 
 fn member(field: &'static Field) -> Member {
@@ -57,7 +64,7 @@ fn member(field: &'static Field) -> Member {
         IfEmpty::Omit
     } else if field.rule.nullable || field.name == "next_cursor" {
         IfEmpty::Null
-    } else if field.descriptor.supports_presence() && !field.rule.required {
+    } else if field.has_presence && !field.rule.required {
         IfEmpty::Omit
     } else {
         IfEmpty::Default

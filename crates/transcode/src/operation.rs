@@ -4,6 +4,7 @@ use serde_json::{Map, Value, json};
 
 use crate::access;
 use crate::descriptors::{comment, snake_case};
+use crate::field::fields;
 use crate::layout::next_cursor;
 use crate::path::Segment;
 use crate::query::Parameter;
@@ -70,9 +71,10 @@ fn request(route: &Route, schemas: &mut Schemas) -> Value {
     if route.verb == Verb::Get {
         return operation;
     }
+    let fields: Vec<_> = route.input.among(route.body).collect();
     let body = json!({
-        "required": route.body.iter().any(|field| field.rule.required),
-        "content": { "application/json": { "schema": schemas.request(&method.input(), &route.body) } },
+        "required": fields.iter().any(|field| field.rule.required),
+        "content": { "application/json": { "schema": schemas.request(&method.input(), &fields) } },
     });
     with(operation, "requestBody", body)
 }
@@ -115,7 +117,7 @@ fn responses(route: &Route, schemas: &mut Schemas) -> Map<String, Value> {
     }
     if !route.rule.creates {
         let mut ok = json!({ "description": "Success", "content": content });
-        if route.verb == Verb::Get && next_cursor(&output).is_some() {
+        if route.verb == Verb::Get && next_cursor(fields(&output)).is_some() {
             ok = with(
                 ok,
                 "headers",
@@ -130,7 +132,7 @@ fn responses(route: &Route, schemas: &mut Schemas) -> Map<String, Value> {
 /// `Posted` has a member for each type of resource that can be read by name.
 fn add_created_objects(schemas: &mut Schemas) {
     for route in routes() {
-        let name = route.resource_type().filter(|name| !NEVER_CREATED.contains(&name.as_str()));
+        let name = route.resource_type().filter(|name| !NEVER_CREATED.contains(name));
         let Some(name) = name else { continue };
         let description = "The created resource, if it has this type. Absent in batches and outcome lookups, and if it could \
             not be read in time.";

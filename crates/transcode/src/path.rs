@@ -3,7 +3,11 @@
 //! `/v1/{name=accounts/*/cards/*}:label` is served as `/v1/accounts/{id}/cards/{card}:label`. The first parameter is always
 //! `id`. A later one is named after its collection, or after its field if it has none.
 
+use wire::convert::Refusal;
+
 use crate::field::Field;
+use crate::query::marked;
+use crate::text;
 
 #[derive(Debug)]
 pub(crate) struct Template {
@@ -49,6 +53,19 @@ impl Template {
 
     pub(crate) fn binds(&self, field: &Field) -> bool {
         self.segments.iter().any(|segment| segment.field.descriptor == field.descriptor)
+    }
+
+    /// Appends the fields that the values of the variable segments set.
+    pub(crate) fn read(&self, values: &[&str], message: &mut Vec<u8>) -> Result<(), Refusal> {
+        let (mut sent, mut whole) = (self.segments.iter().zip(values).peekable(), String::new());
+        while let Some((Segment { name, field, prefix }, value)) = sent.next() {
+            whole.extend([prefix.as_str(), value]);
+            if sent.peek().is_none_or(|(next, _)| next.field.number != field.number) {
+                text::put(field, field.number, &std::mem::take(&mut whole), message)
+                    .map_err(|why| Refusal::field(marked(name), why))?;
+            }
+        }
+        Ok(())
     }
 
     /// The values of the variable segments, if this is the path of a resource such as `charges/chg_…`.

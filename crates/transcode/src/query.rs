@@ -3,10 +3,10 @@
 //! The fields of a nested message are parameters of their own, without a prefix. A list is a repeated parameter, and a map
 //! is written `metadata[key]=value`.
 
-use prost_reflect::{DynamicMessage, MapKey, Value};
 use wire::convert::{Refusal, invalid};
 
 use crate::field::{Field, Form};
+use crate::records::{ENTRY_KEY, ENTRY_VALUE, Nested, put_bytes};
 use crate::{rfc3339, text};
 
 /// Maximum name-value pairs in a query: about three times what any route takes.
@@ -33,7 +33,7 @@ pub(crate) struct Parameter {
 
 /// The parameters that stand for a field.
 pub(crate) fn flatten(field: &'static Field) -> Vec<Parameter> {
-    if field.children().is_empty() || !field.descriptor.supports_presence() {
+    if field.children().is_empty() || !field.has_presence {
         return vec![Parameter { parents: Vec::new(), field }];
     }
     let mut nested: Vec<_> = field.children().iter().flat_map(flatten).collect();
@@ -43,11 +43,7 @@ pub(crate) fn flatten(field: &'static Field) -> Vec<Parameter> {
     nested
 }
 
-pub(crate) fn read(
-    message: &mut DynamicMessage,
-    known: &[Parameter],
-    query: &str,
-) -> Result<(), Refusal> {
+pub(crate) fn read(message: &mut Vec<u8>, known: &[Parameter], query: &str) -> Result<(), Refusal> {
     let pairs: Vec<_> = url::form_urlencoded::parse(query.as_bytes()).collect();
     if pairs.len() > PAIRS_MAX {
         let why = format!("has {} parameters; send at most {PAIRS_MAX}", pairs.len());
@@ -91,26 +87,23 @@ impl Parameter {
             || self.field.parameter() == CURSOR
     }
 
-    fn store(&self, mut message: &mut DynamicMessage, key: &str, sent: &str) -> Result<(), String> {
-        let Field { descriptor, form, .. } = self.field;
-        let value = match (form, sent) {
+    /// Each parameter gets its own records for its parents, because protobuf merges the parts of a message.
+    fn store(&self, message: &mut Vec<u8>, key: &str, sent: &str) -> Result<(), String> {
+        let Self { parents, field } = self;
+        let sent = match (&field.form, sent) {
             (Form::Enum(..), "") => return Ok(()),
-            (Form::Time, _) => text::parse(self.field, &rfc3339::restore_plus(sent))?,
-            _ => text::parse(self.field, sent)?,
+            (Form::Time, _) => &rfc3339::restore_plus(sent),
+            _ => sent,
         };
-        for parent in &self.parents {
-            let nested = message.get_field_mut(&parent.descriptor).as_message_mut();
-            message = nested.expect("only single messages are flattened");
+        let mut open: Vec<_> = parents.iter().map(|it| Nested::open(it.number, message)).collect();
+        let mut number = field.number;
+        if field.descriptor.is_map() {
+            open.push(Nested::open(number, message));
+            put_bytes(ENTRY_KEY, key.as_bytes(), message);
+            number = ENTRY_VALUE;
         }
-        if !descriptor.is_list() && !descriptor.is_map() {
-            return self.field.set(message, value);
-        }
-        let collection = message.get_field_mut(descriptor);
-        if let Value::List(items) = collection {
-            items.push(value);
-        } else if let Value::Map(pairs) = collection {
-            pairs.insert(MapKey::String(key.to_owned()), value);
-        }
+        text::put(field, number, sent, message)?;
+        open.into_iter().rev().for_each(|nested| nested.close(message));
         Ok(())
     }
 }

@@ -1,18 +1,21 @@
 //! The HTTP route of a method: where each field of its request is sent.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor, Value};
+use prost_reflect::{MessageDescriptor, MethodDescriptor};
 use serde::de::{Deserializer, Error};
 use wire::convert::Refusal;
 use wire::proto::v1::{HttpRule, http_rule};
 
 use crate::amount::SentAmount;
 use crate::descriptors::{methods, option, snake_case};
-use crate::field::{Field, fields};
+use crate::field::{Field, FieldSet, Table, fields};
+use crate::message::AnyMessage;
 use crate::path::Template;
 use crate::query::{self, Parameter, marked};
-use crate::{body, strict, text};
+use crate::records::put_bytes;
+use crate::{body, strict};
 
 /// The default body size limit. A transfer of 64 legs takes a sixth of it.
 const BODY_KIB_DEFAULT: u32 = 64;
@@ -24,6 +27,15 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         Route::new(&method).unwrap_or_else(|why| panic!("route of {}: {why}", method.full_name()))
     };
     methods().filter_map(route).collect()
+});
+
+/// The routes that read a resource by name, under the first segment of that name.
+static READS: LazyLock<BTreeMap<&str, Vec<&Route>>> = LazyLock::new(|| {
+    let mut reads = BTreeMap::<_, Vec<_>>::new();
+    for route in routes().iter().filter(|route| route.resource_type.is_some()) {
+        reads.entry(route.collection()).or_default().push(route);
+    }
+    reads
 });
 
 /// Every derived route.
@@ -52,14 +64,20 @@ pub struct Route {
     pub verb: Verb,
     pub(crate) rule: HttpRule,
     pub(crate) template: Template,
-    pub(crate) body: Vec<&'static Field>,
+    pub(crate) input: &'static Table,
+    pub(crate) body: FieldSet,
     pub(crate) query: Vec<Parameter>,
+    /// The field that `Idempotency-Key` sets.
+    key: Option<&'static Field>,
+    grpc_path: String,
+    resource_type: Option<String>,
+    returns_secret: bool,
 }
 
 /// A decoded request.
 #[derive(Debug)]
 pub struct Decoded {
-    pub message: DynamicMessage,
+    pub message: AnyMessage,
     /// The amounts that must be checked before the method is called.
     pub amounts: Vec<SentAmount>,
 }
@@ -75,28 +93,50 @@ impl Route {
         if method.is_client_streaming() || method.is_server_streaming() {
             return Err("a stream must be `exempt` or `handwritten`".to_owned());
         }
-        let all = fields(&method.input());
-        let template = Template::parse(path, all)?;
-        let rest = all.iter().filter(|field| !template.binds(field));
-        let (body, query) = match verb {
-            Verb::Get => (Vec::new(), rest.flat_map(query::flatten).collect()),
+        let input = Table::named(method.input().full_name());
+        let template = Template::parse(path, &input.fields)?;
+        let rest = input.fields.iter().filter(|field| !template.binds(field));
+        let (body, query): (_, Vec<_>) = match verb {
+            Verb::Get => (FieldSet::default(), rest.flat_map(query::flatten).collect()),
             Verb::Post => (rest.filter(|field| field.name != KEY).collect(), Vec::new()),
         };
-        Ok(Some(Self { method: method.clone(), verb, rule, template, body, query }))
+        let in_oneof = |it: &Parameter| it.field.descriptor.containing_oneof();
+        if query.iter().filter_map(in_oneof).any(|oneof| oneof.fields().len() > 1) {
+            return Err("a query cannot have a `oneof`".to_owned());
+        }
+        let is_read = verb == Verb::Get && template.path.ends_with('}');
+        Ok(Some(Self {
+            method: method.clone(),
+            key: input.field_named(KEY).filter(|_| verb == Verb::Post),
+            grpc_path: format!("/{}/{}", method.parent_service().full_name(), method.name()),
+            resource_type: is_read.then(|| snake_case(method.output().name())),
+            returns_secret: fields(&method.output()).iter().any(|field| field.rule.sensitive),
+            verb,
+            rule,
+            template,
+            input,
+            body,
+            query,
+        }))
     }
 
     /// The route that reads a resource such as `charges/chg_…`, and the values of its path parameters.
     #[must_use]
     pub fn reading(resource: &str) -> Option<(&'static Self, Vec<&str>)> {
-        let mut reads = routes().iter().filter(|route| route.resource_type().is_some());
-        reads.find_map(|route| Some((route, route.template.match_resource(resource)?)))
+        let mut reads = READS.get(resource.split('/').next()?)?.iter();
+        reads.find_map(|route| Some((*route, route.template.match_resource(resource)?)))
     }
 
     /// The type of resource that this route reads by name, such as `charge`.
     #[must_use]
-    pub fn resource_type(&self) -> Option<String> {
-        let is_read = self.verb == Verb::Get && self.path().ends_with('}');
-        is_read.then(|| snake_case(self.method.output().name()))
+    pub fn resource_type(&self) -> Option<&str> {
+        self.resource_type.as_deref()
+    }
+
+    /// The segment after `/v1/`, such as `charges`.
+    #[must_use]
+    pub fn collection(&self) -> &str {
+        self.path().split('/').nth(2).unwrap_or_default()
     }
 
     /// The path, such as `/v1/charges/{id}:pay`.
@@ -106,14 +146,14 @@ impl Route {
     }
 
     #[must_use]
-    pub fn grpc_path(&self) -> String {
-        format!("/{}/{}", self.method.parent_service().full_name(), self.method.name())
+    pub fn grpc_path(&self) -> &str {
+        &self.grpc_path
     }
 
     /// Whether it takes an `Idempotency-Key` header.
     #[must_use]
-    pub fn takes_key(&self) -> bool {
-        self.verb == Verb::Post && self.method.input().get_field_by_name(KEY).is_some()
+    pub const fn takes_key(&self) -> bool {
+        self.key.is_some()
     }
 
     /// Whether a success is always 201.
@@ -130,8 +170,8 @@ impl Route {
 
     /// Whether the response has a secret, and so must not be cached.
     #[must_use]
-    pub fn returns_secret(&self) -> bool {
-        fields(&self.method.output()).iter().any(|field| field.rule.sensitive)
+    pub const fn returns_secret(&self) -> bool {
+        self.returns_secret
     }
 
     #[must_use]
@@ -151,21 +191,15 @@ impl Route {
         key: Option<String>,
         body: &[u8],
     ) -> Result<Decoded, Refusal> {
-        let (mut message, amounts) = body::read(self.method.input(), &self.body, body)?;
+        let (mut message, amounts) = body::read(self.input, self.body, body)?;
         if self.verb == Verb::Get {
             query::read(&mut message, &self.query, query)?;
         }
-        for (segment, value) in self.template.segments.iter().zip(path) {
-            let start = message.get_field(&segment.field.descriptor);
-            let whole = [start.as_str().unwrap_or_default(), &segment.prefix, value].concat();
-            text::parse(segment.field, &whole)
-                .and_then(|value| segment.field.set(&mut message, value))
-                .map_err(|why| Refusal::field(marked(&segment.name), why))?;
+        self.template.read(path, &mut message)?;
+        if let Some((field, key)) = self.key.zip(key) {
+            put_bytes(field.number, key.as_bytes(), &mut message);
         }
-        if let Some(key) = key.filter(|_| self.takes_key()) {
-            message.set_field_by_name(KEY, Value::String(key));
-        }
-        Ok(Decoded { message, amounts })
+        Ok(Decoded { message: AnyMessage { table: self.input, bytes: message.into() }, amounts })
     }
 
     /// Reads the body alone, as an item of a batch. Also returns the amounts that must be checked.
@@ -176,8 +210,8 @@ impl Route {
         &self,
         from: D,
     ) -> Result<(T, Vec<SentAmount>), D::Error> {
-        let (message, amounts) = body::read_nested(self.method.input(), &self.body, from)?;
-        Ok((message.transcode_to().map_err(D::Error::custom)?, amounts))
+        let (message, amounts) = body::read_nested(self.input, self.body, from)?;
+        Ok((T::decode(message.as_slice()).map_err(D::Error::custom)?, amounts))
     }
 
     /// Where the caller sent a field that the method refused: a JSON pointer, or a [`marked`] parameter. `None` for a header.

@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use wire::proto::v1::SchemaRule;
 
 use crate::descriptors::{comment, option};
-use crate::field::{Field, Form, fields};
+use crate::field::{Field, Form, Table, fields};
 use crate::layout::{IfEmpty, Member, Source, members};
 
 /// The largest amount, in minor units.
@@ -42,13 +42,13 @@ impl Schemas {
             let mut properties = Map::new();
             for field in allowed {
                 properties.insert(field.name.clone(), self.property(field, Direction::Request));
-                if field.takes_amount() {
+                if field.takes_amount {
                     let money = self.field(Field::amount(), Direction::Request);
                     properties.insert("amount".to_owned(), with(money, "description", AMOUNT));
                 }
             }
             let required =
-                allowed.iter().filter(|field| field.rule.required && !field.takes_amount());
+                allowed.iter().filter(|field| field.rule.required && !field.takes_amount);
             let required: Vec<_> = required.map(|field| field.name.as_str()).collect();
             let schema = with(object(&properties, &required), "additionalProperties", false);
             self.define(&name, schema, &comment(&message.parent_file(), message.path()));
@@ -60,7 +60,7 @@ impl Schemas {
     pub(crate) fn response(&mut self, message: &MessageDescriptor) -> Value {
         let (name, is_new) = self.claim(message, Direction::Response);
         if is_new {
-            let schema = self.layout(&members(message));
+            let schema = self.layout(members(Table::named(message.full_name())));
             self.define(&name, schema, &comment(&message.parent_file(), message.path()));
         }
         reference(&name)

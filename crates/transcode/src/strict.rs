@@ -1,4 +1,4 @@
-//! Strict JSON for serde types: the rules of derived bodies, for the transfer and batch bodies that are read without reflection.
+//! Strict JSON for serde types: the rules of derived bodies, for the transfer and batch bodies that have types of their own.
 
 use std::fmt;
 use std::marker::PhantomData;

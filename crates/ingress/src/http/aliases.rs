@@ -49,7 +49,7 @@ pub(super) async fn create_alias(
     let resource = format!("aliases/acc_{}", read_alias(&alias).unwrap_or_default());
     let request =
         v1::PutAliasRequest { idempotency_key: key.0, alias: Some(v1::Alias { alias, account }) };
-    let posted = call.grpc("/paycore.v1.Directory/PutAlias", &request).await?;
+    let posted = call.grpc("/paycore.v1.Directory/PutAlias", &request.encode_to_vec()).await?;
     let posted = v1::Posted::decode(posted).map_err(|why| undecodable(&why))?;
     call.respond(v1::Posted { resource, ..posted }, true).await
 }

@@ -1,16 +1,16 @@
 //! Serves a derived route: reads the request, calls the gRPC method in process, and writes its response.
 
 use access::Remote;
-use actix_web::http::header::{CACHE_CONTROL, LINK};
+use actix_web::http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue, LINK};
 use actix_web::web::{BytesMut, Data, Payload};
-use actix_web::{HttpRequest, HttpResponse};
+use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use bytes::Bytes;
 use gateway::Outer;
 use prost::Message;
 use tonic::Status;
 use tonic::codegen::http::Request;
 use tonic::codegen::http::request::Builder;
-use transcode::{Decoded, DynamicMessage, Json, Route, Verb, currency_of, query};
+use transcode::{AnyMessage, Decoded, Json, Route, Verb, currency_of, query};
 use wire::convert::Refusal;
 
 use super::extract::{Call, json_body};
@@ -24,13 +24,17 @@ pub(super) async fn serve(route: &'static Route, request: HttpRequest, payload: 
     Call::open(&request, &route.method).await?.serve(route, payload).await
 }
 
-/// A reflected message as its generated type.
-pub(super) fn typed<T: Message + Default>(message: &DynamicMessage) -> Result<T, Problem> {
-    message.transcode_to().map_err(|why| undecodable(&why))
+/// A message as its generated type.
+pub(super) fn typed<T: Message + Default>(message: &AnyMessage) -> Result<T, Problem> {
+    message.typed().map_err(|why| undecodable(&why))
 }
 
-pub(super) fn undecodable(why: &prost::DecodeError) -> Problem {
+pub(super) fn undecodable(why: &impl std::error::Error) -> Problem {
     Status::internal(why.to_string()).into()
+}
+
+pub(super) fn json_response(mut response: HttpResponseBuilder, body: Vec<u8>) -> HttpResponse {
+    response.insert_header((CONTENT_TYPE, HeaderValue::from_static("application/json"))).body(body)
 }
 
 impl Call {
@@ -83,15 +87,15 @@ impl Call {
     async fn currency(
         &self,
         route: &Route,
-        request: &DynamicMessage,
+        request: &AnyMessage,
         path: &[&str],
     ) -> Result<Option<String>, Problem> {
-        match (currency_of(request), route.path().split('/').nth(2), path.first()) {
-            (own, Some(collection), Some(id)) if own.as_ref().is_none_or(String::is_empty) => {
-                let resource = self.read_resource(&format!("{collection}/{id}")).await?;
+        match (currency_of(request), path.first()) {
+            (own, Some(id)) if own.as_ref().is_none_or(String::is_empty) => {
+                let resource = self.read_resource(&format!("{}/{id}", route.collection())).await?;
                 Ok(resource.and_then(|(_, resource)| currency_of(&resource.0)))
             }
-            (own, _, _) => Ok(own),
+            (own, _) => Ok(own),
         }
     }
 
@@ -108,20 +112,20 @@ impl Call {
             response
                 .insert_header((LINK, format!("<{}?{query}>; rel=\"next\"", self.request.path())));
         }
-        if body.0.has_field_by_name("replayed") {
+        if body.0.has("replayed") {
             response.insert_header((REPLAYED_HEADER, "true"));
         }
         if route.returns_secret() {
             response.insert_header((CACHE_CONTROL, "no-store"));
         }
-        Ok(response.json(body))
+        Ok(json_response(response, body.to_vec().map_err(|why| undecodable(&why))?))
     }
 
     /// Reads a resource by name, and returns it with its type. `None` if no route reads it.
     pub(super) async fn read_resource(
         &self,
         name: &str,
-    ) -> Result<Option<(String, Json)>, Problem> {
+    ) -> Result<Option<(&'static str, Json)>, Problem> {
         let Some((route, path)) = Route::reading(name) else { return Ok(None) };
         let resource = self.invoke(route, &route.decode(&path, "", None, &[])?).await?;
         Ok(route.resource_type().map(|kind| (kind, resource)))
@@ -134,19 +138,18 @@ impl Call {
             Problem::from(status).relocated(|field, why| route.locate(field, why, &request.amounts))
         };
         if self.grant.token_kind().is_some() {
-            let head = Some(self.head(&path));
+            let head = Some(self.head(path));
             // Boxed, so that calls with an API key do not carry its state.
             let guarded =
                 Box::pin(self.services().call_as(&self.grant, route, message, head, self.outer()));
             return guarded.await.map(Json).map_err(problem);
         }
-        let bytes = self.grpc(&path, message).await.map_err(problem)?;
-        DynamicMessage::decode(route.method.output(), bytes)
-            .map(Json)
-            .map_err(|why| undecodable(&why))
+        let bytes = self.grpc(path, message.bytes()).await.map_err(problem)?;
+        Ok(Json(AnyMessage::new(&route.method.output(), bytes)))
     }
 
-    pub(super) async fn grpc(&self, path: &str, message: &impl Message) -> Result<Bytes, Status> {
+    /// Calls a method with an encoded request, and returns its encoded response.
+    pub(super) async fn grpc(&self, path: &str, message: &[u8]) -> Result<Bytes, Status> {
         let request =
             self.head(path).body(message).map_err(|why| Status::internal(why.to_string()))?;
         self.services().clone().call_in_process(self.outer(), request).await

@@ -40,6 +40,7 @@ pub(super) async fn list(route: &'static Route, http: HttpRequest, payload: Payl
 }
 
 fn write_event(event: &v1::Event) -> Bytes {
-    let data = serde_json::to_string(&Json::of(event)).unwrap_or_default();
-    format!("id: {}\nevent: {}\ndata: {data}\n\n", event.id, event.r#type).into()
+    let data = Json::of(event).to_vec().unwrap_or_default();
+    let head = format!("id: {}\nevent: {}\ndata: ", event.id, event.r#type);
+    [head.as_bytes(), &data, b"\n\n"].concat().into()
 }

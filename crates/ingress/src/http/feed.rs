@@ -152,5 +152,5 @@ fn decode(event: &[u8]) -> Result<v1::Event, Status> {
 }
 
 fn put_json(event: &v1::Event, to: &mut Vec<u8>) -> Result<(), Status> {
-    serde_json::to_writer(to, &Json::of(event)).map_err(|why| Status::internal(why.to_string()))
+    Json::of(event).write(to).map_err(|why| Status::internal(why.to_string()))
 }

@@ -10,10 +10,11 @@ use actix_web::http::header::LOCATION;
 use runtime::{Instant, timeout_at};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
-use transcode::Json;
+use transcode::time_text;
 use utoipa::ToSchema;
 use wire::proto::v1;
 
+use super::derived::json_response;
 use super::extract::Call;
 use super::outcome::Answer;
 use super::problem::REPLAYED_HEADER;
@@ -21,18 +22,17 @@ use super::problem::REPLAYED_HEADER;
 /// How long the read may delay a successful response: as long as one node may take to answer any read.
 const READ_MAX: Duration = Duration::from_secs(2);
 
-/// Serialized without reflection, because a batch has thousands of these. The schema is still the
+/// Room for the outcome of a transfer.
+const BODY_BYTES_USUAL: usize = 128;
+
+/// Serialized by hand, because a batch has thousands of these. The schema is still the
 /// derived one.
 #[derive(Clone, Debug)]
-pub(super) struct Posted {
-    outcome: v1::Posted,
-    /// The created object, and its type.
-    created: Option<(String, Json)>,
-}
+pub(super) struct Posted(v1::Posted);
 
 impl From<v1::Posted> for Posted {
     fn from(outcome: v1::Posted) -> Self {
-        Self { outcome, created: None }
+        Self(outcome)
     }
 }
 
@@ -46,19 +46,16 @@ impl ToSchema for Posted {}
 
 impl Serialize for Posted {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let v1::Posted { transfer, post_time, replayed, resource, share_minor } = &self.outcome;
+        let v1::Posted { transfer, post_time, replayed, resource, share_minor } = &self.0;
         let mut object = to.serialize_map(None)?;
         object.serialize_entry("transfer", transfer)?;
-        object.serialize_entry("post_time", &post_time.unwrap_or_default().to_string())?;
+        object.serialize_entry("post_time", &time_text(post_time.unwrap_or_default()))?;
         object.serialize_entry("replayed", replayed)?;
         if !resource.is_empty() {
             object.serialize_entry("resource", resource)?;
         }
         if *share_minor != 0 {
             object.serialize_entry("share_minor", share_minor)?;
-        }
-        if let Some((kind, created)) = &self.created {
-            object.serialize_entry(kind, created)?;
         }
         object.end()
     }
@@ -79,16 +76,26 @@ impl Call {
         if outcome.replayed {
             response.insert_header((REPLAYED_HEADER, "true"));
         }
-        Ok(response.json(Posted { outcome, created }))
+        let mut body = Vec::with_capacity(BODY_BYTES_USUAL);
+        serde_json::to_writer(&mut body, &Posted(outcome)).expect("texts and numbers are JSON");
+        if let Some((kind, created)) = created {
+            // It becomes the last member.
+            body.pop();
+            body.extend([b",\"", kind.as_bytes(), b"\":", &created, b"}"].concat());
+        }
+        Ok(json_response(response, body))
     }
 
-    async fn read_created(&self, name: &str) -> Option<(String, Json)> {
+    /// The type of a resource, and its JSON.
+    async fn read_created(&self, name: &str) -> Option<(&'static str, Vec<u8>)> {
         // Half of the remaining time is kept for the response to reach the caller.
         let remaining = self.deadline.saturating_duration_since(Instant::now());
         let limit = remaining.checked_div(2).unwrap_or_default().min(READ_MAX);
         let end = Instant::now().checked_add(limit)?;
         match timeout_at(end, self.read_resource(name)).await {
-            Ok(Ok(created)) => return created,
+            Ok(Ok(created)) => {
+                return created.and_then(|(kind, it)| Some((kind, it.to_vec().ok()?)));
+            }
             Ok(Err(why)) => tracing::debug!(name, %why, "a created resource could not be read"),
             Err(_) => tracing::debug!(name, "reading a created resource timed out"),
         }

@@ -1,4 +1,4 @@
-//! Reads of an envelope or an account. Like transfers, they skip reflection and the gRPC service.
+//! Reads of an envelope or an account. Like transfers, they skip the gRPC service.
 //!
 //! An unusual query takes the derived route. So does a restricted credential, unless the guard admits it by the name alone.
 

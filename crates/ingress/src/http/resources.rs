@@ -1,4 +1,4 @@
-//! The JSON of envelopes and accounts, written without reflection because they are read most.
+//! The JSON of envelopes and accounts, written by hand because a batch reads thousands of them.
 //!
 //! It must equal the derived JSON. The test names every field, so a new one fails to compile there.
 
@@ -88,21 +88,20 @@ fn word(value: &str, prefix: &str) -> String {
 }
 
 fn time(time: Option<Timestamp>) -> String {
-    time.unwrap_or_default().to_string()
+    transcode::time_text(time.unwrap_or_default())
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::to_string;
-    use transcode::{Audience, Json, to_dynamic};
+    use serde_json::to_vec;
+    use transcode::{AnyMessage, Audience, Json};
     use wire::convert::Metadata;
 
     use super::*;
 
     fn assert_redacts<T: prost::Name>(whole: &T, shown: &T) {
-        let mut message = to_dynamic(whole);
-        Audience::Customer.redact(&mut message);
-        assert_eq!(to_string(&Json(message)).unwrap(), to_string(&Json::of(shown)).unwrap());
+        let message = Audience::Customer.redact(AnyMessage::of(whole)).unwrap();
+        assert_eq!(Json(message).to_vec(), Json::of(shown).to_vec());
     }
 
     #[test]
@@ -132,10 +131,7 @@ mod tests {
                 greeting: text("g"),
                 metadata: metadata.clone(),
             };
-            assert_eq!(
-                to_string(&Shown(&envelope)).unwrap(),
-                to_string(&Json::of(&envelope)).unwrap()
-            );
+            assert_eq!(to_vec(&Shown(&envelope)).unwrap(), Json::of(&envelope).to_vec().unwrap());
             let account = v1::Account {
                 name: text("n"),
                 kind: number,
@@ -154,10 +150,7 @@ mod tests {
                 memo: text("m"),
                 metadata,
             };
-            assert_eq!(
-                to_string(&Shown(&account)).unwrap(),
-                to_string(&Json::of(&account)).unwrap()
-            );
+            assert_eq!(to_vec(&Shown(&account)).unwrap(), Json::of(&account).to_vec().unwrap());
             // `reads.rs` hides these fields by hand.
             assert_redacts(
                 &envelope,

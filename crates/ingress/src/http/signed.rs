@@ -8,7 +8,6 @@ use actix_web::web::{Payload, Query};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use gateway::OwnCall;
-use prost::Message;
 use serde::Deserialize;
 use transcode::{Route, currency_of};
 use utoipa::ToSchema;
@@ -123,6 +122,6 @@ impl SignedItem {
         let decoded = route.decode(&[], "", Some(key.to_owned()), self.body.as_bytes())?;
         let currency = currency_of(&decoded.message).unwrap_or_default();
         decoded.amounts.iter().try_for_each(|amount| amount.check(&currency))?;
-        OwnCall::command(&route.grpc_path(), &decoded.message.encode_to_vec())
+        OwnCall::command(route.grpc_path(), decoded.message.bytes())
     }
 }

@@ -1,4 +1,4 @@
-//! Transfers. They are most of the traffic, so they skip reflection and the gRPC service, and go straight to the writer.
+//! Transfers. They are most of the traffic, so they skip the gRPC service, and go straight to the writer.
 
 use super::extract::{Body, Call};
 use super::key::IdempotencyKey;

@@ -177,9 +177,8 @@ impl Document {
             self.grant = if is_internal { grant } else { grant.into_session_of(self.account) };
             self.check_at = deadline::within(CHECK_EVERY);
         }
-        let mut request = pages.route.decode(&[], &query, None, &[]).map_err(refused)?.message;
-        let subject = transcode::Value::String(pages.subject.to_owned());
-        request.set_field_by_name(subject_field(pages.route), subject);
+        let request = pages.route.decode(&[], &query, None, &[]).map_err(refused)?.message;
+        let request = request.with_text(subject_field(pages.route), pages.subject);
         let outer = Outer { deadline: deadline::within(DEADLINE_DEFAULT), trace: None };
         let page =
             match self.services.call_as(&self.grant, pages.route, &request, None, outer).await {
@@ -187,7 +186,7 @@ impl Document {
                 page => Json(page?),
             };
         pages.query = page.next_page().map(|cursor| query::with_cursor("", &cursor));
-        let mut page = json!(page);
+        let mut page = page.to_value().map_err(|why| Status::internal(why.to_string()))?;
         Ok(Some(match page.get_mut("data") {
             Some(Value::Array(rows)) => std::mem::take(rows),
             _ => vec![page],

@@ -23,7 +23,7 @@ fn decode<T: prost::Message + Default>(
     body: &str,
 ) -> Result<T, Refusal> {
     let decoded = route(method).decode(path, query, Some("k".to_owned()), body.as_bytes())?;
-    Ok(decoded.message.transcode_to().unwrap())
+    Ok(decoded.message.typed().unwrap())
 }
 
 /// A path template with `x` in every variable segment.

@@ -160,7 +160,7 @@ impl Link {
     fn grpc(&self, call: &Call, headers: &Headers) -> Answer {
         let headers = [headers.as_slice(), &[("grpc-timeout", "30S".to_owned())]].concat();
         let status = match self.grpc.send(&call.method, call.request.clone(), &headers) {
-            Ok(response) => return Answer::of_success(json!(Json(response))),
+            Ok(response) => return Answer::of_success(json_of(&response)),
             Err(status) => status,
         };
         let DecodedStatus::Coded { entry, message, metadata, .. } = DecodedStatus::read(&status)
@@ -216,6 +216,10 @@ impl Link {
 
 const KEY_HEADER: &str = "idempotency-key";
 
+fn json_of(message: &DynamicMessage) -> Value {
+    Json(message.into()).to_value().unwrap()
+}
+
 /// A request's JSON, without the fields that it leaves out.
 fn to_json(request: &DynamicMessage) -> Value {
     fn prune(value: &mut Value) {
@@ -230,7 +234,7 @@ fn to_json(request: &DynamicMessage) -> Value {
             _ => {}
         }
     }
-    let mut json = json!(Json(request.clone()));
+    let mut json = json_of(request);
     prune(&mut json);
     json
 }

@@ -43,7 +43,7 @@ impl Transports {
         request: &Request,
     ) -> Answer {
         let answer = self.grpc.send(method, message, &request.headers);
-        answer.map(|message| json!(Json(message))).map_err(|status| {
+        answer.map(|message| Json((&message).into()).to_value().unwrap()).map_err(|status| {
             match DecodedStatus::read(&status) {
                 DecodedStatus::Coded { entry, message, metadata, .. } => {
                     let metadata =
@@ -82,5 +82,5 @@ fn message(method: &MethodDescriptor, request: &Request) -> DynamicMessage {
     let ids: Vec<_> = pairs.filter(|(name, _)| name.starts_with('{')).map(|(_, id)| id).collect();
     let (key, body) = (request.idempotency_key.clone(), request.body.clone().unwrap_or_default());
     let decoded = route.decode(&ids, query, Some(key), body.as_bytes());
-    decoded.unwrap_or_else(|why| panic!("{path} {body}: {why}")).message
+    decoded.unwrap_or_else(|why| panic!("{path} {body}: {why}")).message.reflected().unwrap()
 }

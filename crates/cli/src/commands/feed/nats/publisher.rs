@@ -153,7 +153,7 @@ impl<'a> Publisher<'a> {
         let (mut acks, mut sequence, mut previous) = (Vec::new(), self.last, None);
         for (position, FeedItem { event, cursor }) in items.iter().enumerate() {
             let Some(event) = event else { continue };
-            let body = serde_json::to_vec(&transcode::Json::of(event));
+            let body = transcode::Json::of(event).to_vec();
             let id = format!("{}{id_suffix}", event.id);
             let mut message = PublishMessage::build()
                 .payload(body.map_err(Interruption::of_nats)?.into())
