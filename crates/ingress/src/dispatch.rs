@@ -1,37 +1,30 @@
-//! Routes a gRPC call to its service. Nearly all calls are for `Payments` or `Envelopes`, so they bypass the
-//! general router, which matches patterns and stores the match with each call.
+//! Routes a gRPC call to its service, through the guard if its credential is restricted.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use access::{Remote, TokenKind};
-use futures::future::{BoxFuture, Either, ready};
+use futures::future::ready;
 use gateway::{AUTHORIZATION, Api, TENANT, deadline, refused};
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::codegen::http::{Request, Response};
-use tonic::service::Routes;
 use wire::Unary;
 use wire::convert::Refusal;
-use wire::proto::gateway::envelopes_server::{self, EnvelopesServer};
-use wire::proto::gateway::payments_server::{self, PaymentsServer};
 use wire::proto::v1;
 use wire::proto::v1::personal_data_server::{self, PersonalDataServer};
 
 use crate::AllowedHosts;
+use crate::by_name::{ByName, Reply};
 use crate::guard::Verified;
 use crate::personal_data::Downloads;
 use crate::renewal::{Renewal, follows_goaway};
 
-type FutureOf<S> = <S as Service<Request<Body>>>::Future;
-
 #[derive(Clone, Debug)]
 pub(crate) struct Services {
-    pub(crate) payments: PaymentsServer<Api>,
-    pub(crate) envelopes: EnvelopesServer<Api>,
-    pub(crate) others: Routes,
+    pub(crate) by_name: Arc<ByName>,
     pub(crate) api: Arc<Api>,
     pub(crate) hosts: AllowedHosts,
     pub(crate) downloads: Arc<Downloads>,
@@ -73,16 +66,15 @@ impl Services {
         Ok(call)
     }
 
-    #[inline]
-    pub(crate) fn route(&mut self, call: Request<Body>) -> FutureOf<Self> {
-        match call.uri().path().split('/').nth(1) {
-            Some(payments_server::SERVICE_NAME) => Either::Left(self.payments.call(call)),
-            Some(envelopes_server::SERVICE_NAME) => Either::Right(self.envelopes.call(call)),
-            // It calls the other services, so it cannot be one of them.
-            Some(personal_data_server::SERVICE_NAME) => {
-                Either::Right(PersonalDataServer::new(self.clone()).call(call))
-            }
-            _ => Either::Right(Box::pin(self.others.call(call))),
+    pub(crate) fn route(&self, call: Request<Body>) -> Reply {
+        let name = call.uri().path().split('/').nth(1).unwrap_or_default();
+        // It calls the other services, so it cannot be one of them.
+        if name == personal_data_server::SERVICE_NAME {
+            return PersonalDataServer::new(self.clone()).call(call);
+        }
+        match self.by_name.get(name) {
+            Some(service) => service(call),
+            None => Box::pin(ready(Ok(Status::unimplemented("").into_http()))),
         }
     }
 }
@@ -97,10 +89,7 @@ fn is_restricted(call: &Request<Body>) -> bool {
 impl Service<Request<Body>> for Services {
     type Response = Response<Body>;
     type Error = Infallible;
-    type Future = Either<
-        FutureOf<PaymentsServer<Api>>,
-        BoxFuture<'static, Result<Response<Body>, Infallible>>,
-    >;
+    type Future = Reply;
 
     /// The inner services are always ready.
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
@@ -114,12 +103,12 @@ impl Service<Request<Body>> for Services {
         }
         if call.uri().path() == v1::SignedRequest::PATH {
             let sent = self.clone().send_signed(call);
-            Either::Right(Box::pin(async { Ok(sent.await.unwrap_or_else(Status::into_http)) }))
+            Box::pin(async { Ok(sent.await.unwrap_or_else(Status::into_http)) })
         } else if is_restricted(&call) {
             let guarded = self.clone().guard(call);
-            Either::Right(Box::pin(async { Ok(guarded.await.unwrap_or_else(Status::into_http)) }))
+            Box::pin(async { Ok(guarded.await.unwrap_or_else(Status::into_http)) })
         } else if let Err(refusal) = self.identify(&call, remote) {
-            Either::Right(Box::pin(ready(Ok(refused(refusal).into_http()))))
+            Box::pin(ready(Ok(refused(refusal).into_http())))
         } else {
             self.route(call)
         }

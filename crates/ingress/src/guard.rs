@@ -122,7 +122,7 @@ impl Services {
         head.extensions.insert(Admitted(grant.clone()));
         // The method gets the message that was checked, not the bytes that were sent.
         let call = Request::from_parts(head, Body::new(Full::new(frame(&request.encode_to_vec()))));
-        let Ok(response) = self.clone().route(call).await;
+        let Ok(response) = self.route(call).await;
         if method.is_server_streaming() {
             return Ok(response);
         }
@@ -223,7 +223,7 @@ impl Services {
             .body(Body::new(Full::new(frame(request.bytes()))))
             .map_err(internal)?;
         call.headers_mut().remove(PROOF);
-        let Ok(response) = outer.scope(async { self.clone().route(call).await }).await;
+        let Ok(response) = outer.scope(async { self.route(call).await }).await;
         Ok(response)
     }
 }

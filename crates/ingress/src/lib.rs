@@ -4,6 +4,7 @@
 //! connections and turns bytes into calls of those services. An HTTP route calls its gRPC method in process, so the two APIs
 //! cannot disagree.
 
+mod by_name;
 mod dispatch;
 mod grpc;
 mod guard;

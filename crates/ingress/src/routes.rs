@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use gateway::{Api, ClusterApi, DirectoryApi, FaultInjector, FaultsApi, Nodes};
-use tonic::service::Routes;
 use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::DESCRIPTORS;
+use wire::proto::gateway::envelopes_server::EnvelopesServer;
 use wire::proto::gateway::feed_server::FeedServer;
 use wire::proto::gateway::payments_server::PaymentsServer;
 use wire::proto::v1::admin_server::AdminServer;
@@ -43,22 +43,23 @@ use wire::proto::v1::treasury_server::TreasuryServer;
 use wire::proto::v1::value_dates_server::ValueDatesServer;
 use wire::proto::v1::wallets_server::WalletsServer;
 
-pub(crate) fn payments(api: &Arc<Api>) -> PaymentsServer<Api> {
-    PaymentsServer::from_arc(Arc::clone(api))
-        .max_decoding_message_size(MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(MESSAGE_BYTES_MAX)
-}
+use crate::by_name::ByName;
 
-/// Adds every other service except payments, envelopes and health.
-pub(crate) fn others(
-    reflection: Routes,
+/// Adds every service except health.
+pub(crate) fn all(
+    reflection: ByName,
     api: &Arc<Api>,
     nodes: Arc<Nodes>,
     injector: Option<Arc<dyn FaultInjector>>,
-) -> Routes {
+) -> ByName {
     let api = || Arc::clone(api);
     let directory = DirectoryApi { api: api(), is_demo: injector.is_some() };
+    let payments = PaymentsServer::from_arc(api())
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     reflection
+        .add_service(payments)
+        .add_service(EnvelopesServer::from_arc(api()))
         .add_service(OnboardingServer::from_arc(api()))
         .add_service(OffersServer::from_arc(api()))
         .add_service(TransfersServer::from_arc(api()))
@@ -97,8 +98,9 @@ pub(crate) fn others(
 }
 
 /// Both versions of server reflection. Their indexes take megabytes, so all workers share them.
-pub(crate) fn reflection() -> Result<Routes, tonic_reflection::server::Error> {
-    Ok(Routes::new(descriptors().build_v1()?).add_service(descriptors().build_v1alpha()?))
+pub(crate) fn reflection() -> Result<ByName, tonic_reflection::server::Error> {
+    let first = ByName::default().add_service(descriptors().build_v1()?);
+    Ok(first.add_service(descriptors().build_v1alpha()?))
 }
 
 fn descriptors() -> tonic_reflection::server::Builder<'static> {

@@ -12,12 +12,11 @@ use futures::future::{LocalBoxFuture, OptionFuture};
 use gateway::{ClusterCheck, Dial, FaultInjector, Nodes, Setup, Standing};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tonic::service::Routes;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
-use wire::proto::gateway::envelopes_server::EnvelopesServer;
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 
+use crate::by_name::ByName;
 use crate::dispatch::Services;
 use crate::personal_data::Downloads;
 use crate::renewal::Renewal;
@@ -68,7 +67,7 @@ pub(crate) struct Shared {
     pub(crate) standing: watch::Receiver<Standing>,
     pub(crate) downloads: Arc<Downloads>,
     pub(crate) batches: Arc<http::Batches>,
-    pub(crate) reflection: Routes,
+    pub(crate) reflection: ByName,
     pub(crate) renewal: Renewal,
 }
 
@@ -103,12 +102,9 @@ impl Worker {
         let dial: Arc<dyn Dial> = Arc::<Nodes>::clone(&nodes);
         let api = setup.start(&dial, &mut |task| drop(tasks.spawn(task)));
 
+        let by_name = routes::all(reflection, &api, Arc::clone(&nodes), faults).add_service(health);
         let services = Services {
-            payments: routes::payments(&api),
-            envelopes: EnvelopesServer::from_arc(Arc::clone(&api)),
-            others: routes::others(reflection, &api, Arc::clone(&nodes), faults)
-                .add_service(health)
-                .prepare(),
+            by_name: Arc::new(by_name),
             api: Arc::clone(&api),
             hosts,
             downloads,
