@@ -33,7 +33,6 @@ impl Ledger {
         let own = batch.requests().len();
         match self.role(batch) {
             Role::Whole if own == 0 => TIMERS_PER_BATCH_MAX,
-            Role::Whole => beside(own, DUE_MIN),
             Role::Idle { due_shards } => share(TIMERS_PER_BATCH_MAX, due_shards),
             // A shard without requests seldom takes a step, so it gets as much as the average one.
             Role::Requests { all, shards } => {
@@ -41,7 +40,7 @@ impl Ledger {
             }
             // Due orders send messages, so a backlog would grow with each round.
             Role::Round if self.orders.first_due(self.now.max(batch.at())).is_some() => 0,
-            Role::Round => beside(own, DUE_MIN),
+            Role::Whole | Role::Round => beside(own, DUE_MIN),
         }
     }
 
