@@ -1,4 +1,4 @@
-"""One node and its gateway, started from a data directory and ended with SIGKILL."""
+"""A topology's nodes and its gateway, started from their data directories and ended with SIGKILL."""
 
 import os
 import subprocess
@@ -22,19 +22,24 @@ def audit(gateway: str, timeout: str, binary: Path | str = ours.BINARY) -> bool:
 
 @contextmanager
 def started(topology: Path, data: Path, binary: Path | str = ours.BINARY) -> Iterator[tuple[float, int]]:
-    """Starts both, and waits for an audit to pass. Yields the seconds that took, and the node's process id."""
-    address = tomllib.loads(topology.read_text(encoding="utf-8"))["gateways"][0]["grpc"]
-    begun = time.monotonic()
-    node = subprocess.Popen([binary, "node", "--topology", topology, "--id", "1", "--data", data], stdout=QUIET, stderr=QUIET)
+    """Starts them all, and waits for an audit to pass. Yields the seconds that took, and node 1's process id.
+
+    Node 1 keeps its data in `data`, and the others beside it.
+    """
+    cluster = tomllib.loads(topology.read_text(encoding="utf-8"))
+    address, begun = cluster["gateways"][0]["grpc"], time.monotonic()
+    folders = {1: data} | {it["id"]: data.with_name(f"{data.name}-{it['id']}") for it in cluster["nodes"] if it["id"] != 1}
+    nodes = [subprocess.Popen([binary, "node", "--topology", topology, "--id", str(number), "--data", folder], stdout=QUIET, stderr=QUIET)
+             for number, folder in folders.items()]
     gateway = subprocess.Popen([binary, "gateway", "--topology", topology], stdout=QUIET, stderr=QUIET)
     try:
         while not audit(address, "500ms", binary):
-            if node.poll() is not None or time.monotonic() - begun > START_SECONDS_MAX:
-                raise SystemExit("the node has ended, does not answer, or its books do not add up")
+            if any(node.poll() is not None for node in nodes) or time.monotonic() - begun > START_SECONDS_MAX:
+                raise SystemExit("a node has ended or does not answer, or the books do not add up")
             time.sleep(0.1)
-        yield time.monotonic() - begun, node.pid
+        yield time.monotonic() - begun, nodes[0].pid
     finally:
-        for process in (node, gateway):
+        for process in (*nodes, gateway):
             process.kill()
             process.wait()
 
