@@ -217,6 +217,7 @@ pub(super) fn judged(about: Judged, account: AccountId) -> String {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "a table: one arm for each type of event")]
 pub(super) fn word(event_kind: &EventKind) -> Cow<'static, str> {
     let word = match event_kind {
         EventKind::ChargePaid { .. } => "charge.paid",
