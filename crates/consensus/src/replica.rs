@@ -127,6 +127,9 @@ impl Replica {
     ) -> Result<Vec<(ColdName, ColdValue)>, ReadError> {
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
+        if !names.iter().any(|name| cold.maybe(cold::filter_of_name(name))) {
+            return Ok(Vec::new());
+        }
         let found =
             shard.offload.run(move || cold::look_up(&cold, names, cold::Reach::Archive)).await;
         let found = found.map_err(|error| self.failed(error))?;

@@ -172,7 +172,10 @@ impl Replica {
                 rows.truncate(query.limit);
                 return Ok(rows);
             }
-            scan = ChildScan { limit: BLOCKS_AT_ONCE_MAX, ..scan.continued(&pointers) };
+            // Nearly every pointer has a row.
+            let missing = u16::try_from(query.limit.saturating_sub(rows.len())).unwrap_or(u16::MAX);
+            let limit = missing.clamp(FIRST_POINTERS, BLOCKS_AT_ONCE_MAX);
+            scan = ChildScan { limit, ..scan.continued(&pointers) };
         }
     }
 
@@ -208,6 +211,9 @@ impl Replica {
         }
         let first = rows.len();
         for block in self.scan_blocks(&scans).await? {
+            if rows.len() >= query.limit {
+                break;
+            }
             let visited = block.visit(self.shard(), |journal| {
                 if query.may_have_rows(journal) {
                     rows.extend(query.rows(journal));
