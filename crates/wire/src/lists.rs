@@ -16,6 +16,6 @@ mod tests;
 pub use feed::{FeedCursor, FeedPart};
 pub use feed_messages::{EncodedBatch, EncodedItem, event_type};
 pub use filters::{account_filter, metadata_pair, text_filter};
-pub use pager::{Page, Pager};
+pub use pager::{Candidate, Page, Pager};
 pub use question::{EventList, List, MetadataFilter, ObjectList};
 pub use requests::{AppealedScores, LinesWithWork, ListRequest};

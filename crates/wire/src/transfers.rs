@@ -8,7 +8,7 @@ use bytes::Bytes;
 use ledger::lists::Window;
 use ledger::{
     AccountId, AccountKind, BookedJournal, BookedLeg, BookedSide, JournalKind, OrderId, Sequence,
-    TenantId, TransactionRecord, TransactionState, TransferId, codec,
+    TenantId, TransactionLeg, TransactionRecord, TransactionState, TransferId, codec,
 };
 
 /// Maximum transfers in one query. With 64 legs each, the reply has about 1.3 MB.
@@ -98,6 +98,18 @@ pub struct PayeeRecord {
     pub owner: Option<TenantId>,
     /// The transfer's reversal.
     pub reversed_by: Option<TransferId>,
+}
+
+/// All legs of a journal, by their payers and payees.
+#[must_use]
+pub fn paid_legs(journal: &BookedJournal) -> Vec<TransactionLeg> {
+    let legs = journal.legs.iter().map(|leg| TransactionLeg {
+        debit: leg.debit.account,
+        credit: leg.party(&leg.credit),
+        amount: leg.amount,
+        currency: leg.currency,
+    });
+    legs.collect()
 }
 
 /// A leg's payee, if that is an account on another shard.

@@ -1,5 +1,7 @@
 //! A page of a list, from the leaders of all shards that can have rows.
 
+use std::future::ready;
+
 use bytes::Bytes;
 use futures::future::try_join_all;
 use ledger::lists::{Slice, Window};
@@ -7,7 +9,7 @@ use ledger::{AccountId, Time, codec};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::TenantContext;
-use wire::lists::{List, ListRequest, Page, Pager};
+use wire::lists::{Candidate, List, ListRequest, Page, Pager};
 use wire::proto::cluster::ListRows;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
@@ -40,7 +42,7 @@ impl Reads {
             self.pair_tags.indexes(tenant, kind, key, value)
         });
         let fetch = |shard, window: Window| async move {
-            let slices = forms.iter().map(|form| self.list_slice(shard, form, window, deadline));
+            let slices = forms.iter().map(|form| self.encoded_slice(shard, form, window, deadline));
             let mut slices = try_join_all(slices).await?;
             Ok(slices.pop_if(|_| forms.len() == 1).unwrap_or_else(|| window.union(slices)))
         };
@@ -48,7 +50,7 @@ impl Reads {
         if matches!(list, List::Events(_)) {
             self.check_cursor(&list, &pager.read_up_to(), deadline).await?;
         }
-        pager.read(fetch).await
+        pager.read_candidates(fetch, |rows| ready(decode(rows))).await
     }
 
     /// Like [`Self::list`], for a list whose rows depend on the time. Its cursor does not.
@@ -62,7 +64,8 @@ impl Reads {
         let (list, query) = request.read(context).map_err(refused)?;
         let pager = Pager::new(query, 0..self.router.shards().count(), &list).map_err(refused)?;
         let list = list.at(now);
-        pager.read(|shard, window| self.list_slice(shard, &list, window, deadline)).await
+        let fetch = |shard, window| self.encoded_slice(shard, &list, window, deadline);
+        pager.read_candidates(fetch, |rows| ready(decode(rows))).await
     }
 
     /// One shard's rows in a window of a list.
@@ -101,4 +104,10 @@ impl Reads {
         let Some(Answer::List(rows)) = reply.answer else { return read(None) };
         Ok(rows)
     }
+}
+
+fn decode<T: prost::Message + Default>(
+    rows: Vec<Candidate<Bytes>>,
+) -> Result<Vec<Option<T>>, Status> {
+    read(rows.into_iter().map(|row| T::decode(row.item).ok().map(Some)).collect())
 }

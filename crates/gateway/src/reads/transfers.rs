@@ -22,8 +22,8 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::v1;
 use wire::status;
 use wire::transfers::{
-    LegState, PayeeRecord, TRANSFERS_ASKED_MAX, TransferQuestion, TransferRecord, read_rows,
-    remote_payee,
+    LegState, PayeeRecord, TRANSFERS_ASKED_MAX, TransferQuestion, TransferRecord, paid_legs,
+    read_rows, remote_payee,
 };
 
 use super::{Ask, Reads, read, refused};
@@ -136,13 +136,16 @@ impl TransferReader<'_> {
         self,
         names: &[TransferId],
     ) -> Result<BTreeMap<TransferId, (TransferView, Annotation)>, Status> {
-        let (views, mut annotations) = try_join(self.views(names), self.annotations(names)).await?;
-        // A payer can read a pending transfer while its payee's shard is down.
-        let settled = views
-            .iter()
-            .filter(|it| it.state() != LegState::Pending && transactions::may_have_reversals(it));
-        let originals = settled.map(|view| (view.journal.id, view.paid_legs())).collect();
-        let mut reversals = self.reversals(originals).await?;
+        let (records, mut annotations) =
+            try_join(self.all_records(names), self.annotations(names)).await?;
+        // A payer can read a pending transfer while its payee's shard is down. No pending transfer has been reversed.
+        let settled = records.iter().filter(|it| {
+            !it.states.contains(&LegState::Pending)
+                && transactions::may_have_reversals(it.journal.kind)
+        });
+        let originals = settled.map(|it| (it.journal.id, paid_legs(&it.journal))).collect();
+        let (views, mut reversals) =
+            try_join(self.views_of(records), self.reversals(originals)).await?;
         let joined = views.into_iter().map(|mut view| {
             let id = view.journal.id;
             view.reversals = reversals.remove(&id).unwrap_or_default();
@@ -153,6 +156,20 @@ impl TransferReader<'_> {
 
     /// The named transfers that exist and involve the tenant.
     async fn views(self, names: &[TransferId]) -> Result<Vec<TransferView>, Status> {
+        self.views_of(self.all_records(names).await?).await
+    }
+
+    async fn views_of(self, records: Vec<TransferRecord>) -> Result<Vec<TransferView>, Status> {
+        let payees = self.payees(&records).await?;
+        let views = records.into_iter().filter_map(|record| {
+            let id = record.journal.id;
+            TransferView::new(self.tenant, record, |payee| payees.get(&(id, payee)).copied())
+        });
+        Ok(views.collect())
+    }
+
+    /// The records of the named transfers and posted transactions, of any tenant.
+    async fn all_records(self, names: &[TransferId]) -> Result<Vec<TransferRecord>, Status> {
         let mut records = self.records(names).await?;
         let found: BTreeSet<TransferId> = records.iter().map(|it| it.journal.id).collect();
         let others: Vec<_> = names.iter().copied().filter(|id| !found.contains(id)).collect();
@@ -160,12 +177,7 @@ impl TransferReader<'_> {
         records.extend(
             transactions.iter().filter_map(|(id, it)| TransferRecord::of_transaction(*id, it)),
         );
-        let payees = self.payees(&records).await?;
-        let views = records.into_iter().filter_map(|record| {
-            let id = record.journal.id;
-            TransferView::new(self.tenant, record, |payee| payees.get(&(id, payee)).copied())
-        });
-        Ok(views.collect())
+        Ok(records)
     }
 
     /// A transfer as its payer's shard knows it, whichever tenant it belongs to.

@@ -2,7 +2,7 @@
 
 use ledger::{
     AccountId, AccountKind, Annotation, BookedJournal, BookedLeg, Command, Currency, OrderId,
-    Reversed, Slot, TenantId, TransactionLeg, TransferId,
+    Reversed, Slot, TenantId, TransferId,
 };
 
 use super::fields::Fields;
@@ -112,18 +112,6 @@ impl TransferView {
     #[must_use]
     pub fn state(&self) -> LegState {
         self.legs.iter().map(|leg| leg.state).fold(LegState::Posted, Ord::max)
-    }
-
-    /// All legs of its journal, by their payers and payees.
-    #[must_use]
-    pub fn paid_legs(&self) -> Vec<TransactionLeg> {
-        let legs = self.journal.legs.iter().map(|leg| TransactionLeg {
-            debit: leg.debit.account,
-            credit: leg.party(&leg.credit),
-            amount: leg.amount,
-            currency: leg.currency,
-        });
-        legs.collect()
     }
 
     /// How much of a leg has been reversed, in minor units.

@@ -1,6 +1,10 @@
 //! Merges the groups' rows into one page.
+//!
+//! Together, the groups are asked for several times as many rows as the page takes. So they are merged as *candidates*, which are cheap,
+//! and only those that reach the page are completed.
 
 use std::collections::VecDeque;
+use std::future::ready;
 use std::ops::Range;
 
 use bincode::Encode;
@@ -34,6 +38,15 @@ pub struct Page<T> {
     /// When reading oldest first, a cursor that is set even on the last page. It leads to rows that
     /// are written later.
     pub resume_token: String,
+}
+
+/// A possible row of a list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Candidate<C> {
+    pub group: u16,
+    pub position: Sequence,
+    /// What the group has sent for it, such as a name.
+    pub item: C,
 }
 
 /// A validated request for one page.
@@ -92,12 +105,32 @@ impl Pager {
     where
         F: Future<Output = Result<Slice<T>, Status>>,
     {
+        let whole = |all: Vec<Candidate<T>>| {
+            ready(Ok(all.into_iter().map(|candidate| Some(candidate.item)).collect()))
+        };
+        self.read_candidates(fetch, whole).await
+    }
+
+    /// Like [`Self::read`], where `fetch` reads candidates. `complete` takes candidates of any groups, and gives the row of each, or
+    /// `None` if the list leaves it out.
+    ///
+    /// # Errors
+    /// The first error of `fetch` or `complete`.
+    pub async fn read_candidates<C, T: Message, F, G>(
+        &self,
+        fetch: impl Fn(u16, Window) -> F,
+        complete: impl Fn(Vec<Candidate<C>>) -> G,
+    ) -> Result<Page<T>, Status>
+    where
+        F: Future<Output = Result<Slice<C>, Status>>,
+        G: Future<Output = Result<Vec<Option<T>>, Status>>,
+    {
         let mut merge = Merge::new(self);
         for round in 0..ROUNDS_MAX {
             let (mut asked, mut reads) = (Vec::new(), Vec::new());
             let limit = merge.rows_to_ask(round);
             for source in &mut merge.sources {
-                if let Some(position) = source.scanned_to.filter(|_| source.rows.is_empty()) {
+                if let Some(position) = source.scanned_to.filter(|_| source.next().is_none()) {
                     reads.push(fetch(source.group, Window { limit, ..self.window.past(position) }));
                     asked.push(source);
                 }
@@ -105,7 +138,13 @@ impl Pager {
             let slices = try_join_all(reads).await?;
             for (source, slice) in asked.into_iter().zip(slices) {
                 source.consumed = source.scanned_to.unwrap_or(source.consumed);
-                (source.rows, source.scanned_to) = (slice.rows.into(), slice.scanned_to);
+                (source.candidates, source.scanned_to) = (slice.rows.into(), slice.scanned_to);
+            }
+            let mut candidates = merge.take_candidates();
+            while !candidates.is_empty() {
+                let places = candidates.iter().map(|it| (it.group, it.position)).collect();
+                merge.add(places, complete(candidates).await?);
+                candidates = if merge.is_filtered { merge.take_candidates() } else { Vec::new() };
             }
             merge.advance();
             if merge.is_full() || merge.is_at_end() {
@@ -131,27 +170,47 @@ const fn start(window: Window) -> Sequence {
 }
 
 /// What has been read of one group.
-struct Source<T> {
+struct Source<C, T> {
     group: u16,
     /// Every row up to here is on this page or an earlier one.
     consumed: Sequence,
     rows: VecDeque<(Sequence, T)>,
+    /// They follow `rows`.
+    candidates: VecDeque<(Sequence, C)>,
     scanned_to: Option<Sequence>,
 }
 
-impl<T> Source<T> {
+impl<C, T> Source<C, T> {
+    /// The position of the next row or candidate.
+    fn next(&self) -> Option<Sequence> {
+        self.rows.front().map(|(position, _)| *position).or(self.next_candidate())
+    }
+
+    fn next_candidate(&self) -> Option<Sequence> {
+        self.candidates.front().map(|(position, _)| *position)
+    }
+
     /// The earliest place in the list that the group's next row can have.
     fn head(&self) -> Option<(Time, u16)> {
-        let next = self.rows.front().map(|(position, _)| *position).or(self.scanned_to)?;
-        Some((next.at, self.group))
+        Some((self.next().or(self.scanned_to)?.at, self.group))
+    }
+
+    /// Like [`Self::head`], for its next candidate.
+    fn candidate_head(&self) -> Option<(Time, u16)> {
+        Some((self.next_candidate().or(self.scanned_to)?.at, self.group))
+    }
+
+    fn take_candidate(&mut self) -> Option<Candidate<C>> {
+        let (position, item) = self.candidates.pop_front()?;
+        Some(Candidate { group: self.group, position, item })
     }
 
     fn position(&self, direction: Direction) -> Option<Sequence> {
-        match (self.rows.front(), direction) {
+        match (self.next(), direction) {
             (None, Direction::NewestFirst) => self.scanned_to,
             (None, Direction::OldestFirst) => self.scanned_to.or(Some(self.consumed)),
             // Keeps out newer rows of a group that has not been on a page yet.
-            (Some((next, _)), Direction::NewestFirst) => {
+            (Some(next), Direction::NewestFirst) => {
                 Some(self.consumed.min(Sequence::start_of(next.at.plus_ms(1))))
             }
             (Some(_), Direction::OldestFirst) => Some(self.consumed),
@@ -160,20 +219,24 @@ impl<T> Source<T> {
 }
 
 /// A page while it fills.
-struct Merge<T> {
+struct Merge<C, T> {
     window: Window,
-    sources: Vec<Source<T>>,
+    sources: Vec<Source<C, T>>,
     rows: Vec<T>,
     bytes: usize,
+    /// Whether a candidate has been left out.
+    is_filtered: bool,
 }
 
-impl<T: Message> Merge<T> {
+impl<C, T: Message> Merge<C, T> {
     fn new(pager: &Pager) -> Self {
         let sources = pager.groups.clone().zip(&pager.positions).map(|(group, &scanned_to)| {
             let consumed = scanned_to.unwrap_or(start(pager.window));
-            Source { group, consumed, rows: VecDeque::new(), scanned_to }
+            let (rows, candidates) = Default::default();
+            Source { group, consumed, rows, candidates, scanned_to }
         });
-        Self { window: pager.window, sources: sources.collect(), rows: Vec::new(), bytes: 0 }
+        let (window, sources) = (pager.window, sources.collect());
+        Self { window, sources, rows: Vec::new(), bytes: 0, is_filtered: false }
     }
 
     /// The first round requests twice a group's share of the page. A group that runs out is then
@@ -183,6 +246,38 @@ impl<T: Message> Merge<T> {
         let open = self.sources.iter().filter_map(Source::head).count().max(1);
         let share = page.saturating_mul(2).div_ceil(open).saturating_add(SPARE_ROWS);
         u16::try_from(if round == 0 { share.min(page) } else { page }).unwrap_or(u16::MAX)
+    }
+
+    /// The next candidates of the list: enough to fill the page, and one that tells whether another page follows. Under a filter, that
+    /// number is unknown, so all are taken.
+    fn take_candidates(&mut self) -> Vec<Candidate<C>> {
+        let mut taken = Vec::new();
+        if self.is_filtered {
+            for source in &mut self.sources {
+                taken.extend(std::iter::from_fn(|| source.take_candidate()));
+            }
+            return taken;
+        }
+        let missing = usize::from(self.window.limit).saturating_sub(self.rows.len());
+        while taken.len() <= missing {
+            let open = self.sources.iter_mut().filter_map(|it| Some((it.candidate_head()?, it)));
+            let next = open.min_by(|(one, _), (other, _)| self.window.compare(one, other));
+            let Some(candidate) = next.and_then(|(_, source)| source.take_candidate()) else {
+                break;
+            };
+            taken.push(candidate);
+        }
+        taken
+    }
+
+    fn add(&mut self, places: Vec<(u16, Sequence)>, rows: Vec<Option<T>>) {
+        assert_eq!(places.len(), rows.len(), "each candidate is completed");
+        for ((group, position), row) in places.into_iter().zip(rows) {
+            match (self.sources.iter_mut().find(|source| source.group == group), row) {
+                (Some(source), Some(row)) => source.rows.push_back((position, row)),
+                (None, _) | (_, None) => self.is_filtered = true,
+            }
+        }
     }
 
     /// Moves rows to the page until it is full, or the next row may be one that has not been read.

@@ -1,4 +1,4 @@
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::future::ready;
 
 use futures::FutureExt;
@@ -8,7 +8,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::pager::ROUNDS_MAX;
-use super::{Page, Pager};
+use super::{Candidate, Page, Pager};
 use crate::convert::{Refusal, timestamp};
 use crate::proto::v1::ListQuery;
 
@@ -16,19 +16,28 @@ use crate::proto::v1::ListQuery;
 type Shards = Vec<Vec<(u64, Option<String>)>>;
 
 fn page(shards: &Shards, query: &ListQuery) -> Page<String> {
-    let reads = Cell::new(0_usize);
+    counted_page(shards, query).0
+}
+
+/// A page, and the number of candidates in each call that completed some.
+fn counted_page(shards: &Shards, query: &ListQuery) -> (Page<String>, Vec<usize>) {
+    let (reads, completed) = (Cell::new(0_usize), RefCell::new(Vec::new()));
     let fetch = |group: u16, window: Window| {
         reads.set(reads.get().saturating_add(1));
         let rows = (1..u32::MAX).zip(&shards[usize::from(group)]);
         let rows =
             rows.map(|(number, (at, row))| (Sequence { at: Time(*at), index: 1, number }, row));
         let rows: Vec<_> = rows.filter(|(at, _)| window.contains(*at)).collect();
-        ready(Ok(window.take(rows.into_iter()).filter_map(|_, row| row.clone())))
+        ready(Ok(window.take(rows.into_iter()).filter_map(|_, row| Some(row.clone()))))
+    };
+    let complete = |all: Vec<Candidate<Option<String>>>| {
+        completed.borrow_mut().push(all.len());
+        ready(Ok(all.into_iter().map(|candidate| candidate.item).collect()))
     };
     let pager = Pager::new(Some(query), 0..u16::try_from(shards.len()).unwrap(), &"rows").unwrap();
-    let page = pager.read(fetch).now_or_never().unwrap().unwrap();
+    let page = pager.read_candidates(fetch, complete).now_or_never().unwrap().unwrap();
     assert!(reads.get() <= shards.len().saturating_mul(ROUNDS_MAX));
-    page
+    (page, completed.into_inner())
 }
 
 fn row(at: u64) -> (u64, Option<String>) {
@@ -70,6 +79,25 @@ proptest! {
         }
         prop_assert_eq!(seen, expected);
     }
+}
+
+#[test]
+fn only_the_candidates_of_the_page_are_completed() {
+    let mut shards: Shards = vec![(1..=100).map(row).collect(); 16];
+    let query = ListQuery { page_size: 50, ..ListQuery::default() };
+    let (first, completed) = counted_page(&shards, &query);
+    assert_eq!((first.rows.len(), completed), (50, vec![51]));
+
+    shards[3][99].1 = None;
+    let (first, completed) = counted_page(&shards, &query);
+    assert_eq!((first.rows.len(), completed), (50, vec![51, 189]));
+}
+
+#[test]
+fn a_full_page_is_the_last_if_a_filter_leaves_out_the_rest() {
+    let shards = vec![vec![row(8), row(9)], vec![(1, None), (2, None)]];
+    let whole = page(&shards, &ListQuery { page_size: 2, ..ListQuery::default() });
+    assert_eq!((whole.rows.len(), whole.next_page_token.as_str()), (2, ""));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use ledger::{
 };
 use tonic::Status;
 use wire::convert::{self, Refusal, TenantContext, TransferView};
-use wire::lists::{Pager, account_filter, metadata_pair};
+use wire::lists::{Candidate, Pager, account_filter, metadata_pair};
 use wire::proto::v1;
 use wire::status;
 use wire::transfers::{LegState, TransferIndex, TransferQuestion, read_rows};
@@ -69,6 +69,14 @@ fn credits(view: &TransferView, account: AccountId) -> usize {
     view.legs.iter().filter(|leg| leg.payee == account && leg.state != LegState::Returned).count()
 }
 
+/// A transaction can be a candidate on several shards, and a transfer once for each leg.
+pub(super) fn distinct_names(named: &[Candidate<TransferId>]) -> Vec<TransferId> {
+    let mut names: Vec<_> = named.iter().map(|candidate| candidate.item).collect();
+    names.sort_unstable();
+    names.dedup();
+    names
+}
+
 impl TransferReader<'_> {
     pub(crate) async fn list(
         self,
@@ -87,36 +95,38 @@ impl TransferReader<'_> {
         }
         let identity = ("transfers", self.tenant, filter.account, filter.state, filter.pair);
         let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
-        let page = pager.read(|shard, window| self.slice(filter, shard, window)).await?;
+        let fetch = |shard, window| async move {
+            match filter.source() {
+                Source::Shard(index) => self.names(shard, index, window).await,
+                Source::Metadata(key, value) => self.names_with(key, value, shard, window).await,
+            }
+        };
+        let page = pager.read_candidates(fetch, |named| self.rows(filter, named)).await?;
         Ok(v1::ListTransfersResponse {
             transfers: page.rows,
             next_page_token: page.next_page_token,
         })
     }
 
-    async fn slice(
+    async fn rows(
         self,
         filter: Filter<'_>,
-        shard: u16,
-        window: Window,
-    ) -> Result<Slice<v1::TransferDetails>, Status> {
-        let Slice { rows: named, scanned_to } = match filter.source() {
-            Source::Shard(index) => self.names(shard, index, window).await?,
-            Source::Metadata(key, value) => self.names_with(key, value, shard, window).await?,
-        };
-        let names: Vec<TransferId> = named.iter().map(|(_, id)| *id).collect();
-        let found = self.annotated(&names).await?;
+        named: Vec<Candidate<TransferId>>,
+    ) -> Result<Vec<Option<v1::TransferDetails>>, Status> {
+        let found = self.annotated(&distinct_names(&named)).await?;
         let mut rows = Vec::with_capacity(named.len());
-        for (sequence, id) in named {
+        for Candidate { group: shard, position, item: id } in named {
             if let Some((view, annotation)) = found.get(&id)
                 && filter.matches(view, annotation)
                 && !self.is_later_payer(filter, view, shard)
-                && !self.is_later_leg(filter, view, sequence).await?
+                && !self.is_later_leg(filter, view, position).await?
             {
-                rows.push((sequence, view.to_proto(annotation).map_err(refused)?));
+                rows.push(Some(view.to_proto(annotation).map_err(refused)?));
+            } else {
+                rows.push(None);
             }
         }
-        Ok(Slice { rows, scanned_to })
+        Ok(rows)
     }
 
     /// A transaction appears on every shard that has one of its payers, but only the first payer's

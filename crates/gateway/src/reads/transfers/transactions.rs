@@ -13,12 +13,13 @@ use ledger::{
 use runtime::{Instant, sleep};
 use tonic::Status;
 use wire::convert::{self, TenantContext, TransferView};
-use wire::lists::{Pager, account_filter, metadata_pair};
+use wire::lists::{Candidate, Pager, account_filter, metadata_pair};
 use wire::proto::v1;
 use wire::transfers::LegState;
 use wire::{Failure, Reply, status};
 
 use super::TransferReader;
+use super::list::distinct_names;
 use crate::api::refused;
 use crate::reads::{annotations, read};
 
@@ -185,7 +186,10 @@ impl TransferReader<'_> {
             return Err(status::failure(Failure::PeerBehind, None));
         }
         let has_paid = view.legs.iter().any(|leg| leg.state == LegState::Posted);
-        if !has_paid || !may_have_reversals(&view) || view.legs.len() < view.journal.legs.len() {
+        if !has_paid
+            || !may_have_reversals(view.journal.kind)
+            || view.legs.len() < view.journal.legs.len()
+        {
             return Ok(Err(Rejection::NotReversible));
         }
         Ok(Ok(view))
@@ -205,22 +209,23 @@ impl TransferReader<'_> {
         let (identity, account) = ((list.as_str(), self.tenant, state, pair), account.as_deref());
         let shards = 0..self.reads.router.shards().count();
         let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
-        let slice = |shard, window| async move {
-            let named = match pair {
-                Some((key, value)) => self.names_with(key, value, shard, window).await?,
-                None => self.transaction_names(state, shard, window).await?,
-            };
-            let names: Vec<_> = named.rows.iter().map(|(_, id)| *id).collect();
-            let mut found = self.transactions(&names).await?;
+        let fetch = |shard, window| async move {
+            match pair {
+                Some((key, value)) => self.names_with(key, value, shard, window).await,
+                None => self.transaction_names(state, shard, window).await,
+            }
+        };
+        let complete = |named: Vec<Candidate<TransferId>>| async move {
+            let mut found = self.transactions(&distinct_names(&named)).await?;
             found.retain(|_, it| state.is_none() || it.state == request.state);
             // The index still has the pairs of an erased wallet.
             found.retain(|_, it| {
                 pair.is_none_or(|(key, value)| it.metadata.get(key).is_some_and(|it| it == value))
             });
             found.retain(|_, it| account.is_none_or(|account| convert::involves(it, account)));
-            Ok::<_, Status>(named.filter_map(|_, id| found.remove(&id)))
+            Ok::<Vec<_>, Status>(named.iter().map(|it| found.remove(&it.item)).collect())
         };
-        let page = pager.read(slice).await?;
+        let page = pager.read_candidates(fetch, complete).await?;
         Ok(v1::ListTransactionsResponse {
             transactions: page.rows,
             next_page_token: page.next_page_token,
@@ -247,6 +252,6 @@ fn reversed(children: &[Child]) -> Vec<Reversed> {
 }
 
 /// Whether a transaction can reverse a transfer of this kind.
-pub(super) fn may_have_reversals(view: &TransferView) -> bool {
-    view.journal.kind.is_reversible() || view.journal.kind == JournalKind::Transaction
+pub(super) fn may_have_reversals(kind: JournalKind) -> bool {
+    kind.is_reversible() || kind == JournalKind::Transaction
 }

@@ -12,7 +12,7 @@ use crate::convert::fields::Fields;
 use crate::convert::requests::intent;
 use crate::convert::{Intent, Made, Refusal, TenantContext, TransferView, key};
 use crate::proto::v1;
-use crate::transfers::LegState;
+use crate::transfers::{LegState, paid_legs};
 
 /// A reversal as its caller wrote it.
 #[derive(Clone, Debug)]
@@ -58,7 +58,7 @@ impl ReversalRequest {
         context: TenantContext<'_>,
         shards: Shards,
     ) -> Result<Intent, Refusal> {
-        let legs = view.paid_legs();
+        let legs = paid_legs(&view.journal);
         let mut fields = Fields::of(context);
         let portion = self.portion(&mut fields, &legs);
         let debt_account = self.debt_account(&mut fields, legs.len());
