@@ -80,6 +80,14 @@ impl Replica {
         self.shard.state.consistent(read).await
     }
 
+    /// Runs a computation on another thread, so that the group does not wait for it.
+    pub async fn off_worker<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        self.shard.offload.run(work).await
+    }
+
     /// Whether a key's outcome may be in a volume. `false` is certain. It reads no disk, and may be
     /// called within [`Self::with_ledger`], which keeps records from leaving memory meanwhile.
     #[must_use]
@@ -174,9 +182,12 @@ impl Replica {
         let cold = shard.checkpoints.cold();
         let sought = Some(of_account(account));
         let steps = self.first_step_since(since)..=oldest.map_or(u64::MAX, |oldest| oldest.index);
-        let scan = move || cold.scan_rev_within(&lower..&upper, steps, sought, left);
-        let scanned = shard.offload.run(scan).await;
-        postings.extend(self.read_postings(&scanned.map_err(|error| self.failed(error))?).await?);
+        let scan = move || {
+            let records = cold.scan_rev_within(&lower..&upper, steps, sought, left);
+            records.map(|records| references::decode_postings(&records))
+        };
+        let stored = shard.offload.run(scan).await.map_err(|error| self.failed(error))?;
+        postings.extend(self.follow_references(stored).await?);
         Ok(postings)
     }
 

@@ -18,8 +18,8 @@ mod lost_cursors;
 mod many;
 mod order_names;
 mod outcomes;
+mod postings;
 mod renumbering;
-mod repayment_kinds;
 mod repayments;
 mod replicas;
 mod scores;
@@ -40,15 +40,13 @@ use ledger::{
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, sleep, timeout, timeout_at};
 use tonic::{Code, Status};
-use wire::convert::{
-    self, Annotations, Banks, EventPage, Page, PageToken, TenantContext, WantedPostings,
-};
+use wire::convert::{self, Annotations, Banks, EventPage, Page, PageToken, TenantContext};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
     AccountQuestion, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion,
     DirectoryPage, DirectoryQuestion, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
-    PendingBucket, ReadReply, ReadRequest, StatementPage, StatementQuestion, UnclaimedQuestion,
+    PendingBucket, ReadReply, ReadRequest, StatementPage, UnclaimedQuestion,
 };
 use wire::proto::v1;
 use wire::status::DecodedStatus;
@@ -484,44 +482,6 @@ impl Reads {
                 let next_after = events.last().map_or(&asked.after, |event| &event.id).clone();
                 let has_more = events.len() >= limit;
                 Ok((v1::ListEventsResponse { events, position, next_after, has_more }, limit))
-            }
-            None => Err(status::rejection(&Rejection::AccountNotFound, false)),
-            Some(_) => read(None),
-        }
-    }
-
-    pub(crate) async fn postings(
-        &self,
-        context: TenantContext<'_>,
-        asked: &v1::ListPostingsRequest,
-        deadline: Instant,
-    ) -> Result<v1::ListPostingsResponse, Status> {
-        let account = convert::named_account("parent", &asked.parent, context).map_err(refused)?;
-        let limit = convert::page_size(asked.page_size).map_err(refused)?;
-        let token = PageToken::read(&asked.page_token, account).map_err(refused)?;
-        let wanted = WantedPostings::read(asked).map_err(refused)?;
-        let question = Question::Statement(StatementQuestion {
-            account: sixteen(account.to_u128()),
-            tenant: context.tenant.0,
-            before: token.cursor.into(),
-            limit,
-            until_ms: wanted.until.map_or(0, |until| until.0.max(1)),
-            since_ms: wanted.since.map_or(0, |since| since.0),
-            is_for_balance: false,
-        });
-        let ask =
-            Ask { link: self.link(account.slot()), stale_ok: asked.stale_ok, question, deadline };
-        let reply = self.ask(ask).await?;
-        let position = convert::position(reply.index, Time(reply.time_ms));
-        let annotations = annotations::of_page(&reply)?;
-        match reply.answer {
-            Some(Answer::Statement(sent)) => {
-                let mut next = PageToken { account, cursor: sent.next.to_vec() };
-                let mut page = read(Page::read(&sent, account))?;
-                if wanted.take_from(&mut page) {
-                    next.cursor.clear();
-                }
-                show(&page, &sent, &annotations, &next, position)
             }
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),

@@ -376,6 +376,8 @@ features! {
         KeptSettings,
         /// A judicial freeze of debits narrows an earlier judicial freeze of debits and credits.
         WidestCourtOrders,
+        /// A gateway fetches every posting for a summary, or for a statement with a filter.
+        NodeScans,
         /// Each shard of a group has its own budget of due orders, so one payment can wait for thousands of them.
         SharedTimers,
     }

@@ -6,12 +6,15 @@ mod batch;
 mod credentials;
 mod event_dates;
 mod lists;
+mod scan;
+mod statement;
 pub(crate) mod text;
 mod trial_balance;
 mod value_dates;
 
 use std::collections::BTreeSet;
 use std::pin::pin;
+use std::time::Duration;
 
 use bytes::Bytes;
 use consensus::{ReadError, Replica};
@@ -20,15 +23,15 @@ use ledger::{
     EventId, EventPlace, Hold, HoldId, Ledger, LimitedAccount, Order, OrderId, ScopedKey, TenantId,
     Time, codec,
 };
-use wire::convert::{Annotations, EventPage, Page, batch_page_size, get_cursor, put_day};
+use wire::convert::{Annotations, EventPage, Page, batch_page_size, put_day};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
     AccountQuestion, ChildRows, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion,
     CutRows, DirectoryHeard, DirectoryPage, DirectoryQuestion, EventsPage, EventsQuestion,
     HoldQuestion, Leader, NewestPage, OrderQuestion, OutcomeQuestion, PendingBucket, ReadReply,
-    ReadRequest, ReplicaStatus, StatementPage, StatementPages, StatementQuestion,
-    StatementsQuestion, UnclaimedQuestion,
+    ReadRequest, ReplicaStatus, StatementPage, StatementPages, StatementsQuestion,
+    UnclaimedQuestion,
 };
 use wire::{Failure, Reply};
 
@@ -60,18 +63,15 @@ async fn read(
     request: ReadRequest,
 ) -> Result<ReadReply, Failure> {
     let question = request.question.ok_or(Failure::InvalidRecord)?;
-    if !request.stale_ok && !matches!(question, Question::Status(_)) {
+    let is_status = matches!(question, Question::Status(_));
+    if !request.stale_ok && !is_status {
         replica.group().read_index().await.map_err(failure)?;
     }
     let (index, time, raised, level) = replica.with_ledger(|ledger| {
         (ledger.index(), ledger.now(), ledger.indexed_since(), ledger.directory().level())
     });
     // A replica that waits for its first snapshot would deny that any account exists.
-    if index == 0
-        && request.stale_ok
-        && replica.group().is_behind()
-        && !matches!(question, Question::Status(_))
-    {
+    if index == 0 && request.stale_ok && replica.group().is_behind() && !is_status {
         return Err(Failure::NoLeader);
     }
     match question {
@@ -81,12 +81,16 @@ async fn read(
         _ => gateway_level::check_read(request.level, level)?,
     }
     let mut mentioned = Mentioned::by(&question)?;
+    let timeout = Duration::from_millis(request.timeout_ms.into());
     let answer = match question {
         Question::Account(question) => account(replica, &question)?,
         Question::Batch(_) => return Err(Failure::InvalidRecord),
         Question::Hold(question) => hold(replica, &question).await?,
         Question::Outcome(question) => outcome(replica, &question).await?,
-        Question::Statement(question) => statement(replica, &question, &mut mentioned).await?,
+        Question::Statement(question) => {
+            statement::page(replica, &question, timeout, &mut mentioned).await?
+        }
+        Question::Totals(question) => statement::totals(replica, &question, timeout).await?,
         Question::Dated(question) => {
             value_dates::answer(replica, &question, &mut mentioned).await?
         }
@@ -323,50 +327,6 @@ async fn outcome(
 async fn cold(replica: &Replica, name: ColdName) -> Result<Option<ColdValue>, Failure> {
     let found = replica.look_up(vec![name]).await.map_err(failure)?;
     Ok(found.into_iter().next().map(|(_, value)| value))
-}
-
-async fn statement(
-    replica: &Replica,
-    question: &StatementQuestion,
-    mentioned: &mut Mentioned,
-) -> Result<Option<ReplyAnswer>, Failure> {
-    let id = AccountId::from_u128(read_u128(&question.account)?);
-    let Some(account) = find_account(replica, id, TenantId(question.tenant)) else {
-        return Ok(None);
-    };
-    let limit = question.limit.clamp(1, wire::limits::PAGE_SIZE_MAX);
-    let limit = usize::try_from(limit).map_err(|_| Failure::InvalidRecord)?;
-    let before = match question.before.as_ref() {
-        [] if question.until_ms > 0 => {
-            Some(replica.place_at(id, Time(question.until_ms)).await.map_err(failure)?)
-        }
-        [] => None,
-        cursor => Some(get_cursor(id, cursor).ok_or(Failure::InvalidRecord)?),
-    };
-    if let Some(end) = before.filter(|_| question.is_for_balance) {
-        let balance = replica.balance_before(&account, end).await.map_err(failure)?;
-        return Ok(Some(ReplyAnswer::Statement(StatementPage {
-            shard: replica.shard().into(),
-            currency: account.currency.number().into(),
-            day_balances: vec![value_dates::balance_bytes(balance)],
-            ..StatementPage::default()
-        })));
-    }
-    let postings = replica.postings_since(id, before, Time(question.since_ms), limit);
-    let postings = postings.await.map_err(failure)?;
-    *mentioned = Mentioned(account.tenant, text::of_postings(replica, &postings));
-    let page = Page {
-        more: postings.len() == limit,
-        postings,
-        shard: replica.shard(),
-        currency: account.currency,
-    };
-    let dates = replica.posting_dates(&page.postings).await.map_err(failure)?;
-    let mut sent = StatementPage::from(&page);
-    for (line, posting) in sent.postings.iter_mut().zip(&page.postings) {
-        line.value_date = put_day(dates.of(posting));
-    }
-    Ok(Some(ReplyAnswer::Statement(sent)))
 }
 
 async fn statements(

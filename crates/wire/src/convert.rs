@@ -42,11 +42,14 @@ mod page;
 mod passwords;
 mod payments;
 mod payroll;
+mod posting_filter;
 mod posting_kind;
+mod posting_totals;
 mod read_all;
 mod reads;
 mod refunds;
 mod refusal;
+mod repayment_kinds;
 mod repayments;
 mod requests;
 pub mod scores;
@@ -118,6 +121,8 @@ pub use passwords::{
 };
 pub use payments::{CODE, NewPayment, collected_charge, given_up, new_payment};
 pub use payroll::{NewPayroll, PayrollJournal, new_payroll, payroll_key, payroll_name};
+pub use posting_filter::WantedPostings;
+pub use posting_totals::Totals;
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};
 pub use reads::{
     account, account_id, hold, hold_id, limited_account, money, named_account, page_size, position,
@@ -127,6 +132,7 @@ pub use refunds::{
     NewRefund, RefundId, RefundIdError, refund, refund_id, refund_name, refund_number,
 };
 pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal, ViolationBudget};
+pub use repayment_kinds::RepaymentKinds;
 pub use repayments::{
     Banks, KnownBank, late_payment, new_repayment, read_portion, repayment, repayment_id,
     repayment_kind, write_portion,
@@ -140,7 +146,7 @@ pub use service_orders::{
     service_order_state,
 };
 pub use settlement::bank_settlement;
-pub use statement::{Page, WantedPostings, get_cursor, sixteen};
+pub use statement::{Page, get_cursor, put_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection, suspense_case};
 pub use transactions::{

@@ -16,24 +16,52 @@ use crate::shard::cold::of_account;
 /// The postings that are read at once for events: one run, which is unpacked whole anyway.
 const POSTINGS_AT_ONCE: usize = 128;
 
+/// A posting as a volume has it.
+pub(super) enum StoredPosting {
+    Whole(Posting),
+    Reference(PostingKey),
+}
+
+pub(super) fn decode_postings(records: &[Page]) -> Result<Vec<StoredPosting>, Corrupt> {
+    let decode = |(key, value): &Page| {
+        if value.is_empty()
+            && let Some(key) = posting_key(key)
+        {
+            return Ok(StoredPosting::Reference(key));
+        }
+        Posting::from_cold(key, value).map(StoredPosting::Whole)
+    };
+    records.iter().map(decode).collect()
+}
+
 impl Replica {
-    /// The postings of some records, in their order. Reads at most one journal block for each.
+    /// The postings of some records, in their order.
     pub(super) async fn read_postings(&self, records: &[Page]) -> Result<Vec<Posting>, ReadError> {
-        let references = records.iter().filter(|(_, value)| value.is_empty());
+        self.follow_references(decode_postings(records)).await
+    }
+
+    /// Completes the result of [`decode_postings`]. Reads at most one journal block for each posting.
+    pub(super) async fn follow_references(
+        &self,
+        decoded: Result<Vec<StoredPosting>, Corrupt>,
+    ) -> Result<Vec<Posting>, ReadError> {
+        let stored = decoded.map_err(|error| self.corrupt(error))?;
         let name = |key: PostingKey| self.transfer_at((key.index, key.position));
-        let names: Vec<TransferId> =
-            references.filter_map(|(key, _)| posting_key(key)).map(name).collect();
-        let journals = self.journals_named(&names).await?;
-        let read = |(key, value): &Page| {
-            if value.is_empty()
-                && let Some(key) = posting_key(key)
-            {
-                let posting = journals.get(&name(key)).and_then(|it| it.posting(key.line));
-                return posting.filter(|it| it.key == key).ok_or_else(|| Corrupt::dangling(&key));
+        let mut names = Vec::new();
+        for posting in &stored {
+            if let StoredPosting::Reference(key) = posting {
+                names.push(name(*key));
             }
-            Posting::from_cold(key, value)
+        }
+        let journals = self.journals_named(&names).await?;
+        let read = |posting| match posting {
+            StoredPosting::Whole(posting) => Ok(posting),
+            StoredPosting::Reference(key) => {
+                let posting = journals.get(&name(key)).and_then(|it| it.posting(key.line));
+                posting.filter(|it| it.key == key).ok_or_else(|| Corrupt::dangling(&key))
+            }
         };
-        records.iter().map(read).collect::<Result<_, _>>().map_err(|error| self.corrupt(error))
+        stored.into_iter().map(read).collect::<Result<_, _>>().map_err(|error| self.corrupt(error))
     }
 
     /// The events of some records of one account, oldest first.

@@ -23,6 +23,11 @@ impl Reads {
         self.known.get().level().max(LEVEL_FLOOR)
     }
 
+    /// Whether a feature is known to be in force. Use it only where doing without the feature is always right.
+    pub(super) fn knows(&self, feature: Feature) -> bool {
+        feature.is_on_at(self.known_level())
+    }
+
     /// Whether [`ledger::Directory::has_only_local_envelopes`] is known to hold.
     pub(crate) fn has_only_local_envelopes(&self) -> bool {
         self.known.get().has_only_local_envelopes()
@@ -35,7 +40,7 @@ impl Reads {
         slots: &[Slot],
         deadline: Instant,
     ) -> Result<bool, Status> {
-        if feature.is_on_at(self.known_level()) {
+        if self.knows(feature) {
             return Ok(true);
         }
         let shards = self.router.shards();

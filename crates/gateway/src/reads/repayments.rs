@@ -12,7 +12,7 @@ use wire::convert::{self, Banks, Refusal, TenantContext, invalid};
 use wire::lists::text_filter;
 use wire::proto::v1;
 
-use super::repayment_kinds::LOOK_UPS;
+use super::postings::LOOK_UPS;
 use super::{Reads, refused};
 
 /// The type suffix of a repayment's first event, when a card funds it and when the account does.

@@ -7,14 +7,15 @@ use futures::future::try_join_all;
 use ledger::{AccountId, Rejection, TenantId, Time, ValueDate};
 use runtime::{Instant, sleep};
 use tonic::Status;
-use wire::convert::{self, Annotations, Page, PageToken, TenantContext};
+use wire::convert::{self, Annotations, Page, TenantContext, WantedPostings};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{DatedQuestion, PeriodQuestion, StatementPage};
 use wire::proto::v1;
 use wire::status;
 
-use super::{Ask, Reads, annotations, read, refused, show};
+use super::postings::Fetched;
+use super::{Ask, Reads, annotations, read, refused};
 
 /// How often a shard is asked whether it has settled a period. A payment between groups takes a few milliseconds.
 const SETTLED_POLL: Duration = Duration::from_millis(20);
@@ -44,13 +45,9 @@ impl Reads {
     ) -> Result<v1::ListPostingsResponse, Status> {
         let (account, question) = asked.question(context).map_err(refused)?;
         let (sent, annotations, position) = self.ask_dated(account, question, deadline).await?;
-        let next = PageToken { account, cursor: sent.next.to_vec() };
-        let mut shown =
-            show(&read(Page::read(&sent, account))?, &sent, &annotations, &next, position)?;
-        let options = ReadOptions::fresh(deadline);
-        self.fill_repayment_kinds(context, &asked.parent, &mut shown.postings, options).await?;
-        self.name_counterparties(context.tenant, account, &mut shown.postings, options).await?;
-        Ok(shown)
+        let fetched = Fetched::new(account, sent, annotations, position)?;
+        let (wanted, options) = (WantedPostings::default(), ReadOptions::fresh(deadline));
+        self.show_in_full(context.tenant, fetched, wanted, options).await
     }
 
     /// Waits until no money that counts in a closed period is in transit. Every shard must already

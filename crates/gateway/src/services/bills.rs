@@ -1,9 +1,9 @@
 //! Statement summaries and daily bills.
 //!
-//! Both are read page by page from the leader of the account's shard, so the gateway holds one page
+//! Both are read part by part from the leader of the account's shard, so the gateway holds one part
 //! at a time. A past day never changes, so every download of its bill is identical.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ use super::bill_rows::Layout;
 use super::credit::reads::Reader;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::reads::{ReadOptions, Reads, needs_archive};
+use crate::reads::{Reads, needs_archive};
 use crate::write::Caller;
 use crate::{deadline, unread};
 
@@ -53,11 +53,11 @@ impl Pages {
 }
 
 impl Api {
-    fn pages(&self, grant: &Grant, account: &str, since: Option<Time>, until: Time) -> Pages {
+    fn pages(&self, grant: &Grant, account: &str, since: Time, until: Time) -> Pages {
         let asked = v1::ListPostingsRequest {
             parent: account.to_owned(),
             page_size: i32::try_from(PAGE_SIZE_MAX).unwrap_or(i32::MAX),
-            since_time: since.map(timestamp),
+            since_time: Some(timestamp(since)),
             until_time: Some(timestamp(until)),
             ..v1::ListPostingsRequest::default()
         };
@@ -122,44 +122,12 @@ impl Api {
             return Err(refused(Refusal::field("until_time", why)));
         }
         let before = self.reads.balance_before(grant.context(), &asked.account, since, deadline);
-        let (account, none) = before.await.map(|(id, balance)| (account_name(id), balance))?;
-        // The closing balance comes from the same postings, so the totals agree even while payments
-        // continue.
-        let (opening, mut closing) = (none.units_minor, None);
-        let mut sums: BTreeMap<(i32, i32, i32), (u64, i64)> = BTreeMap::new();
-        let mut pages = self.pages(grant, &account, Some(since), until);
-        while let Some(mut page) = pages.next(deadline).await? {
-            self.reads
-                .fill_repayment_kinds(
-                    grant.context(),
-                    &account,
-                    &mut page,
-                    ReadOptions::fresh(deadline),
-                )
-                .await?;
-            for v1::Posting { kind, repayment_kind, side, amount, balance, .. } in page {
-                let amount = amount.map_or(0, |amount| amount.units_minor);
-                let balance = balance.map_or(0, |balance| balance.units_minor);
-                closing.get_or_insert(balance);
-                let (count, sum) = sums.entry((kind, repayment_kind, side)).or_default();
-                *count = count.saturating_add(1);
-                *sum = sum.saturating_add(amount);
-            }
-        }
-        let money =
-            |units_minor| v1::Money { units_minor, currency_code: none.currency_code.clone() };
-        let line = |((kind, repayment_kind, side), (count, sum))| v1::SummaryLine {
-            kind,
-            repayment_kind,
-            side,
-            count,
-            amount: Some(money(sum)),
-        };
-        let closing = Some(money(closing.unwrap_or(opening)));
-        let (opening, lines) = (Some(money(opening)), sums.into_iter().map(line).collect());
+        let (id, opening) = before.await?;
+        let totals = self.reads.totals(grant.tenant, id, since, until, deadline).await?;
+        let summary = totals.summary(account_name(id), opening).map_err(refused)?;
         let reader = Reader::of(self, grant.clone(), deadline.into());
-        let credit = reader.totals(&account, since, until).await?;
-        Ok(v1::Summary { account, opening, closing, lines, credit })
+        let credit = reader.totals(&summary.account, since, until).await?;
+        Ok(v1::Summary { credit, ..summary })
     }
 
     /// Fails if an account's history from a time on needs the archive, and that is away. A download asks before it begins,
@@ -222,7 +190,7 @@ impl Api {
                 (Source::Trade(source), layout.trade_header())
             }
             v1::BillKind::Funds => {
-                let pages = self.pages(grant, &name, Some(since), until);
+                let pages = self.pages(grant, &name, since, until);
                 (Source::Funds(pages, layout), layout.funds_header())
             }
         };

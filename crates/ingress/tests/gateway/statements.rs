@@ -3,7 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use crate::support::http::Http;
-use crate::support::{Cluster, code, transfer, yuan};
+use crate::support::{Cluster, code, transfer, wanted, yuan};
+use ledger::feature::{LEVEL_5, LEVEL_6};
 use serde_json::json;
 use wire::proto::v1;
 
@@ -60,19 +61,52 @@ async fn too_few_too_many_and_what_is_no_account_are_refused() {
     assert_eq!(code(&refused), "INVALID_FIELD");
 }
 
-#[tokio::test]
-async fn a_filter_loses_no_line_to_a_replica_that_lags() {
-    let mut cluster = Cluster::start().await;
-    let lin = cluster.wallet("open lin", 1_000).await;
+/// Repays a card with 600, and returns the repayment's name.
+async fn repay(cluster: &mut Cluster, payer: &str) -> String {
     let repayment = v1::CreateRepaymentRequest {
         idempotency_key: "repay".to_owned(),
-        payer_account: lin.clone(),
+        payer_account: payer.to_owned(),
         card: "sim/tok_lin".to_owned(),
         amount: Some(yuan(600)),
         from_card: String::new(),
         portion: 0,
     };
-    let name = cluster.repayments.create_repayment(repayment).await.unwrap().into_inner().resource;
+    cluster.repayments.create_repayment(repayment).await.unwrap().into_inner().resource
+}
+
+#[tokio::test]
+async fn a_summary_is_the_same_whether_the_node_or_the_gateway_adds_it_up() {
+    for (level, postings_sent) in [(LEVEL_5, 1_102), (LEVEL_6, 0)] {
+        let mut cluster = Cluster::start_at(level).await;
+        let lin = cluster.wallet("open lin", 5_000).await;
+        let wang = cluster.wallet("open wang", 0).await;
+        repay(&mut cluster, &lin).await;
+        let requests = (0..1_100).map(|n| wanted(transfer(&format!("t{n}"), &lin, &wang, 2)));
+        let batch = v1::SubmitBatchRequest { requests: requests.collect(), reads: Vec::new() };
+        cluster.client.submit_batch(batch).await.unwrap();
+
+        let path =
+            format!("/v1/{lin}/summary?since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z");
+        let summary = Http::connect(&cluster.http).await.get(&path, &[]).await.json();
+        let lines = summary["lines"].as_array().unwrap().iter().map(|line| {
+            json!([line["kind"], line["repayment_kind"], line["side"], line["amount"]["amount"]])
+        });
+        let expected = [
+            json!(["opening", null, "credit", 5_000]),
+            json!(["transfer", null, "debit", 2_200]),
+            json!(["repayment", "repayment", "debit", 600]),
+        ];
+        assert_eq!(Vec::from_iter(lines), expected, "{summary}");
+        assert_eq!(summary["closing"]["amount"], 2_200);
+        assert_eq!(cluster.shared.postings_sent.load(Ordering::SeqCst), postings_sent);
+    }
+}
+
+#[tokio::test]
+async fn a_filter_loses_no_line_to_a_replica_that_lags() {
+    let mut cluster = Cluster::start().await;
+    let lin = cluster.wallet("open lin", 1_000).await;
+    let name = repay(&mut cluster, &lin).await;
 
     cluster.shared.orders_lag.store(true, Ordering::SeqCst);
     let filtered = v1::ListPostingsRequest {

@@ -1,14 +1,8 @@
-//! The statement pages that a node sends to a gateway, and the filter that the gateway applies to
-//! them.
+//! The statement pages that a node sends to a gateway.
 
 use ledger::{AccountId, Currency, JournalKind, Posting, PostingKey, Time, TransferId};
 
-use prost_types::Timestamp;
-
-use super::directory::{TIME, read_bound};
-use super::posting_kind::PostingKind;
-use super::refusal::Refusal;
-use crate::proto::{cluster, v1};
+use crate::proto::cluster;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
@@ -20,44 +14,6 @@ pub struct Page {
     pub shard: u16,
     /// The account's currency.
     pub currency: Currency,
-}
-
-/// A request's filter on postings.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct WantedPostings {
-    pub since: Option<Time>,
-    /// The exclusive end of the time range. The shard applies it when it finds the first page.
-    pub until: Option<Time>,
-    kind: Option<v1::JournalKind>,
-}
-
-impl WantedPostings {
-    pub fn read(asked: &v1::ListPostingsRequest) -> Result<Self, Refusal> {
-        let time = |field, at: &Option<Timestamp>| match at {
-            None => Ok(None),
-            Some(at) => match read_bound(at) {
-                Some(at) => Ok(Some(at)),
-                None => Err(Refusal::field(field, TIME)),
-            },
-        };
-        let kind = Some(asked.kind()).filter(|kind| *kind != v1::JournalKind::Unspecified);
-        let since = time("since_time", &asked.since_time)?;
-        let until = time("until_time", &asked.until_time)?;
-        Ok(Self { since, until, kind })
-    }
-
-    /// Filters a page. Returns whether all later pages would be too old.
-    #[must_use]
-    pub fn take_from(&self, page: &mut Page) -> bool {
-        let is_too_old = |posting: &Posting| self.since.is_some_and(|since| posting.at < since);
-        let is_over = page.postings.last().is_some_and(is_too_old);
-        let is_wanted = |posting: &Posting| {
-            !is_too_old(posting)
-                && self.kind.is_none_or(|kind| kind == PostingKind::of_posting(posting).listed)
-        };
-        page.postings.retain(is_wanted);
-        is_over
-    }
 }
 
 impl From<&Page> for cluster::StatementPage {
@@ -163,7 +119,8 @@ pub fn sixteen(bytes: &[u8]) -> Option<u128> {
 }
 
 /// Encodes a posting's key as a cursor.
-fn put_cursor(key: &PostingKey) -> Vec<u8> {
+#[must_use]
+pub fn put_cursor(key: &PostingKey) -> Vec<u8> {
     let mut cursor = key.index.to_be_bytes().to_vec();
     cursor.extend_from_slice(&key.position.to_be_bytes());
     cursor.push(key.line);

@@ -9,7 +9,7 @@ mod node;
 pub(crate) mod tenants;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
@@ -90,6 +90,8 @@ pub(crate) struct Shared {
     pub(crate) statuses_read: AtomicU64,
     /// How often a node was asked for an order.
     pub(crate) orders_read: AtomicU64,
+    /// How many postings the nodes have sent for single statements.
+    pub(crate) postings_sent: AtomicUsize,
     /// How many batches of reads reached a node.
     pub(crate) batches_read: AtomicU64,
     /// The nodes refuse those batches, as after a split.
@@ -97,9 +99,9 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    fn new(shards: Shards) -> Self {
+    fn new(shards: Shards, level: u32) -> Self {
         let started = |mut ledger: Ledger| {
-            ledger.start_at_level(ledger::LEVEL_MAX).unwrap();
+            ledger.start_at_level(level).unwrap();
             Mutex::new(ledger)
         };
         Self {
@@ -117,6 +119,7 @@ impl Shared {
             pages_left: AtomicU64::new(u64::MAX),
             statuses_read: AtomicU64::new(0),
             orders_read: AtomicU64::new(0),
+            postings_sent: AtomicUsize::new(0),
             batches_read: AtomicU64::new(0),
             batches_fail: AtomicBool::new(false),
         }
@@ -216,6 +219,14 @@ impl Cluster {
         cluster
     }
 
+    /// Like [`Self::start`], at a feature level.
+    pub(crate) async fn start_at(level: u32) -> Self {
+        let cluster = Self::begin_at(level, |gateway| gateway, |_| (), Options::default());
+        cluster.elect(1);
+        cluster.wait_for(ServingStatus::Serving).await;
+        cluster
+    }
+
     pub(crate) async fn start_with_keys(keys: watch::Receiver<Arc<Keyring>>) -> Self {
         let cluster = Self::begin(|_| (), Options { keys: Some(keys), ..Options::default() });
         cluster.elect(1);
@@ -253,8 +264,17 @@ impl Cluster {
         configure: impl FnOnce(&mut GatewayConfig),
         options: Options,
     ) -> Self {
+        Self::begin_at(ledger::LEVEL_MAX, adjust, configure, options)
+    }
+
+    fn begin_at(
+        level: u32,
+        adjust: impl FnOnce(Gateway) -> Gateway,
+        configure: impl FnOnce(&mut GatewayConfig),
+        options: Options,
+    ) -> Self {
         let shards = Shards::new(1).unwrap();
-        let shared = Arc::new(Shared::new(shards));
+        let shared = Arc::new(Shared::new(shards, level));
         let nodes: BTreeMap<_, _> =
             (1..=3).map(|id| (id, node::Node::start(id, Arc::clone(&shared)))).collect();
         let addresses: BTreeMap<_, _> =

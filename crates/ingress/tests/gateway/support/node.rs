@@ -12,14 +12,16 @@ use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status, Streaming};
-use wire::convert::{EventPage, Page, customer_of, get_cursor, sixteen};
+use wire::convert::{
+    EventPage, Page, RepaymentKinds, Totals, WantedPostings, customer_of, get_cursor, sixteen,
+};
 use wire::proto::cluster::read_reply::Answer as Told;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard, ShardServer};
 use wire::proto::cluster::{
     CredentialsAnswer, CutPage, CutPageQuestion, CutRows, DirectoryPage, EventsPage, Frame,
     FrameAnswer, LiveCredential, NewestPage, ReadReplies, ReadReply, ReadRequest, ReplicaStatus,
-    StatementPage, StatementPages, StatementQuestion, StatementsQuestion,
+    StatementPage, StatementPages, StatementQuestion, StatementTotals, StatementsQuestion,
 };
 use wire::{Failure, Reply, reply, status};
 
@@ -205,7 +207,12 @@ impl FakeNode {
                 reply::put(&Reply::Answer(ledger::Answer { outcome, replayed: true }), &mut bytes);
                 Some(Told::Outcome(bytes.into()))
             }
-            Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
+            Question::Statement(asked) => {
+                let page = statement(&ledger, &asked)?;
+                self.shared.postings_sent.fetch_add(page.postings.len(), Ordering::SeqCst);
+                Some(Told::Statement(page))
+            }
+            Question::Totals(asked) => totals(&ledger, &asked).map(Told::Totals),
             Question::Batch(_)
             | Question::Dated(_)
             | Question::TrialBalance(_)
@@ -331,6 +338,21 @@ fn statement(ledger: &ledger::Ledger, asked: &StatementQuestion) -> Option<State
     let more = postings.len() == limit;
     let page = Page { postings, more, shard: 0, currency: account.currency };
     Some(StatementPage::from(&page))
+}
+
+fn totals(ledger: &ledger::Ledger, asked: &StatementQuestion) -> Option<StatementTotals> {
+    let sent = statement(ledger, asked)?;
+    let mut postings = Page::read(&sent, AccountId::from_u128(sixteen(&asked.account)?))?.postings;
+    let is_over = WantedPostings::of(asked).retain(&mut postings);
+    let (mut kinds, mut totals, mut bytes) =
+        (RepaymentKinds::default(), Totals::default(), Vec::new());
+    for id in RepaymentKinds::needed(&postings) {
+        kinds.add(&order(ledger, id)?);
+    }
+    totals.add(&postings, &kinds);
+    put_cold(&totals, &mut bytes);
+    let next = if is_over { Default::default() } else { sent.next };
+    Some(StatementTotals { totals: bytes.into(), next })
 }
 
 fn statements(ledger: &ledger::Ledger, asked: &StatementsQuestion) -> StatementPages {
