@@ -7,10 +7,13 @@
 use std::fmt;
 
 use futures::future::BoxFuture;
-use futures::stream::BoxStream;
+use futures::stream::{BoxStream, FuturesUnordered};
+use futures::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 use tonic::Status;
-use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
+use wire::proto::cluster::{
+    Frame, FrameAnswer, Leader, ReadAnswer, ReadAnswers, ReadReply, ReadRequest,
+};
 
 /// Connections to the nodes.
 pub trait Dial: fmt::Debug + Send + Sync {
@@ -29,6 +32,21 @@ pub trait Dial: fmt::Debug + Send + Sync {
         node: u64,
         question: ReadRequest,
     ) -> BoxFuture<'static, Result<ReadReply, Status>>;
+
+    /// Sends several reads to a node, and yields their answers as they arrive. An error ends the stream. There is no timeout.
+    ///
+    /// A network that has no calls to save sends each read on its own.
+    fn ask_each(
+        &self,
+        node: u64,
+        reads: Vec<ReadRequest>,
+    ) -> BoxStream<'static, Result<ReadAnswers, Status>> {
+        let asks = (0..).zip(reads).map(|(place, read)| {
+            let alone = move |result| ReadAnswers { answers: vec![ReadAnswer::new(place, result)] };
+            self.ask(node, read).map(alone)
+        });
+        asks.collect::<FuturesUnordered<_>>().map(Ok).boxed()
+    }
 
     /// Opens a stream that buffers up to `frames` outgoing frames. `None` on failure. There is no
     /// timeout.

@@ -22,6 +22,7 @@ const WAIT: &str = "paycore_gateway_priority_duration_seconds";
 const SHED: &str = "paycore_gateway_requests_shed_total";
 const FRAMES: &str = "paycore_gateway_frames_total";
 const FRAME: &str = "paycore_gateway_frame_duration_seconds";
+const READ_CALLS: &str = "paycore_gateway_read_calls_total";
 const RESENT: &str = "paycore_gateway_requests_resent_total";
 const JUDGED: &str = "paycore_gateway_payments_judged_total";
 const CALLED: &str = "paycore_gateway_bank_callbacks_total";
@@ -37,6 +38,7 @@ pub const SERIES: &[(&str, &str)] = &[
     (SHED, "Requests and reads that the gateway refused as OVERLOADED, by priority."),
     (FRAMES, "Frames sent to the shards' leaders."),
     (FRAME, "How long a leader took to answer a frame."),
+    (READ_CALLS, "Calls that carried reads to the nodes. Concurrent reads share a call."),
     (
         RESENT,
         "Requests resent with the same key because a leader changed or was busy, or a stream broke.",
@@ -100,6 +102,7 @@ pub struct Meter {
     shed: [Counter; Priority::COUNT],
     frames: Counter,
     frame: Histogram,
+    pub(crate) read_calls: Counter,
     resent: Counter,
     judged: [Counter; 5],
     called: [Counter; 2],
@@ -130,6 +133,7 @@ impl Meter {
             shed: Priority::ALL.map(|it| counter!(SHED, "priority" => it.name())),
             frames: counter!(FRAMES),
             frame: histogram!(FRAME),
+            read_calls: counter!(READ_CALLS),
             resent: counter!(RESENT),
             judged: ["allow", "allow_by_default", "challenge", "hold", "deny"]
                 .map(|verdict| counter!(JUDGED, "verdict" => verdict)),

@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use access::tls::Identity;
 use futures::future::BoxFuture;
-use futures::{FutureExt, StreamExt};
+use futures::stream::BoxStream;
+use futures::{FutureExt, StreamExt, TryFutureExt};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 use wire::proto::cluster::shard_client::ShardClient;
-use wire::proto::cluster::{Leader, ReadReply, ReadRequest};
+use wire::proto::cluster::{Leader, ReadAnswers, ReadBatch, ReadReply, ReadRequest};
 
 use crate::config::{Topology, is_address};
 use crate::dial::{Dial, Wire};
@@ -160,11 +161,20 @@ impl Dial for Nodes {
         question: ReadRequest,
     ) -> BoxFuture<'static, Result<ReadReply, Status>> {
         let channel = self.channel(node);
-        async move {
-            let channel = channel.ok_or_else(|| Status::unavailable("the node is not known"))?;
-            Ok(ShardClient::new(channel).read(question).await?.into_inner())
-        }
-        .boxed()
+        async move { Ok(client(channel)?.read(question).await?.into_inner()) }.boxed()
+    }
+
+    fn ask_each(
+        &self,
+        node: u64,
+        reads: Vec<ReadRequest>,
+    ) -> BoxStream<'static, Result<ReadAnswers, Status>> {
+        let channel = self.channel(node);
+        let call = async move {
+            let answers = client(channel)?.read_each(ReadBatch { reads }).await?;
+            Ok::<_, Status>(answers.into_inner())
+        };
+        call.try_flatten_stream().boxed()
     }
 
     fn open(&self, node: u64, frames: usize) -> BoxFuture<'static, Option<Wire>> {
@@ -176,6 +186,10 @@ impl Dial for Nodes {
         }
         .boxed()
     }
+}
+
+fn client(channel: Option<Channel>) -> Result<ShardClient<Channel>, Status> {
+    channel.map(ShardClient::new).ok_or_else(|| Status::unavailable("the node is not known"))
 }
 
 fn connection(address: &str, identity: Option<&Identity>) -> Option<Channel> {

@@ -34,7 +34,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use ledger::{
-    Account, AccountId, AccountKind, Annotation, Cut, Directory, Event, EventId, EventPlace, Hold,
+    Account, AccountId, Annotation, Cut, Directory, Event, EventId, EventPlace, Feature, Hold,
     HoldId, LimitedAccount, Order, OrderId, Rejection, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
@@ -121,7 +121,7 @@ impl Reads {
         envelope_views: Arc<EnvelopeViews>,
         pair_tags: PairTags,
     ) -> Self {
-        let batcher = Batcher::new(Arc::clone(&nodes));
+        let batcher = Batcher::new(Arc::clone(&nodes), router.meter().read_calls.clone());
         let replicas = Replicas::new(Arc::clone(&nodes), topology, known.clone());
         Self {
             router,
@@ -597,15 +597,10 @@ impl Reads {
         Arc::clone(self.router.link(slot))
     }
 
-    /// The class of a read that may travel in a batch. Only accounts, envelopes and credentials are small enough.
+    /// The class of a read that may travel in a batch.
     fn class(&self, ask: &Ask) -> Option<Class> {
-        let is_small = match &ask.question {
-            Question::Order(asked) => convert::sixteen(&asked.order).is_some_and(|id| {
-                OrderId::from_u128(id).product() == Some(AccountKind::Envelope.into())
-            }),
-            other => matches!(other, Question::Account(_) | Question::Credentials(_)),
-        };
-        is_small.then(|| Class { group: ask.link.group(), stale_ok: ask.stale_ok })
+        let is_gathered = self.knows(Feature::GatheredReads);
+        Class::of(&ask.question, ask.link.group(), ask.stale_ok, is_gathered)
     }
 
     /// Retries a read until a node answers or the deadline passes.
@@ -708,7 +703,7 @@ impl Reads {
         };
         let reply = match class {
             Some(class) => self.batcher.ask(class, node, request).boxed(),
-            None => self.nodes.ask(node, request),
+            None => self.batcher.ask_alone(node, request),
         };
         let answered = if ask.stale_ok {
             self.replicas.wait(&ask.link, node, patience, reply).await

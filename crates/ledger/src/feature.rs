@@ -378,6 +378,8 @@ features! {
         WidestCourtOrders,
         /// A gateway fetches every posting for a summary, or for a statement with a filter.
         NodeScans,
+        /// Only reads of accounts, envelopes and credentials of one group share a call to a node.
+        GatheredReads,
         /// Each shard of a group has its own budget of due orders, so one payment can wait for thousands of them.
         SharedTimers,
     }

@@ -42,6 +42,7 @@ mod outgoing;
 mod pace;
 mod pending;
 mod proposer;
+mod reader;
 mod reads;
 mod recorder;
 mod registrar;

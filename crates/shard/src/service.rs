@@ -8,7 +8,8 @@ use std::time::Instant;
 use actix::Addr;
 use actix::prelude::SendError;
 use consensus::{PeerTls, Replica};
-use futures::StreamExt;
+use futures::stream::BoxStream;
+use futures::{StreamExt, stream};
 use ledger::directory::Name;
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
@@ -16,8 +17,9 @@ use tonic::{Request, Response, Status, Streaming};
 use wire::Failure;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard as ShardRpc, ShardServer};
-use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
-use wire::status::ARCHIVE_SLOW;
+use wire::proto::cluster::{
+    Frame, FrameAnswer, Leader, ReadAnswers, ReadBatch, ReadReply, ReadRequest,
+};
 
 use crate::actor::{Addresses, Begin, End, Execute, GroupActor};
 use crate::flow::{ANSWERS_MAX, Flow};
@@ -26,7 +28,7 @@ use crate::frame_guard::FrameGuard;
 use crate::gateway_level::{self, Readers};
 use crate::leader_state::SessionId;
 use crate::meter::Depth;
-use crate::reads;
+use crate::reader::Reader;
 
 /// Answers that may wait for the network. Further ones wait in the stream's own queue
 /// ([`ANSWERS_MAX`]).
@@ -47,7 +49,7 @@ struct ShardService {
     node_id: u64,
     meta: u32,
     shards: Shards,
-    addresses: Addresses,
+    reader: Arc<Reader>,
     forwarder: Forwarder,
     sessions: AtomicU64,
     readers: Arc<Readers>,
@@ -65,9 +67,9 @@ pub fn shard_server(
     ShardServer::new(ShardService {
         node_id,
         meta: count.meta().into(),
-        shards,
+        shards: shards.clone(),
         forwarder: Forwarder { addresses: addresses.clone(), tls },
-        addresses,
+        reader: Arc::new(Reader { node_id, shards, addresses }),
         sessions,
         readers,
     })
@@ -75,12 +77,10 @@ pub fn shard_server(
     .max_encoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
 }
 
-/// A read ends this long before the gateway gives up on it, so that the gateway learns why.
-const ANSWER_TIME: std::time::Duration = std::time::Duration::from_millis(50);
-
 #[tonic::async_trait]
 impl ShardRpc for ShardService {
     type SessionStream = ReceiverStream<Result<FrameAnswer, Status>>;
+    type ReadEachStream = BoxStream<'static, Result<ReadAnswers, Status>>;
 
     async fn session(
         &self,
@@ -120,6 +120,16 @@ impl ShardRpc for ShardService {
         };
         reply.map(Response::new)
     }
+
+    async fn read_each(
+        &self,
+        request: Request<ReadBatch>,
+    ) -> Result<Response<Self::ReadEachStream>, Status> {
+        let mut answers = self.reader.read_each(request.into_inner().reads)?;
+        // The first answers leave in one write with the headers.
+        let first = answers.recv().await;
+        Ok(Response::new(stream::iter(first).chain(ReceiverStream::new(answers)).map(Ok).boxed()))
+    }
 }
 
 impl ShardService {
@@ -135,54 +145,13 @@ impl ShardService {
     }
 
     async fn read_here(&self, question: ReadRequest) -> Result<ReadReply, Status> {
-        let handles = self.shards.borrow().get(&question.shard).cloned();
-        let handles = handles.ok_or_else(|| not_here(&self.shards, question.shard))?;
+        let replica = self.reader.replica(question.shard)?;
         if question.shard == self.meta && matches!(question.question, Some(Question::Directory(_)))
         {
-            self.readers.note(question.level, term_of(&handles.replica), Instant::now());
+            self.readers.note(question.level, term_of(&replica), Instant::now());
         }
-        let leader = || self.leader(&handles.replica);
-        let failed = |failure| wire::status::failure(failure, leader().as_ref());
-        let limit = std::time::Duration::from_millis(u64::from(question.timeout_ms.max(1)));
-        let (replica, shards) = (Arc::clone(&handles.replica), self.shards.clone());
-        let read = read_on_worker(self.node_id, leader(), replica, shards, question);
-        let read = handles.replica.group().worker().run(Box::pin(read));
-        let slow = || wire::status::failure_because(Failure::DeadlinePassed, ARCHIVE_SLOW);
-        let limit =
-            limit.saturating_sub(ANSWER_TIME.min(limit.checked_div(10).unwrap_or_default()));
-        match tokio::time::timeout(limit, read).await {
-            Ok(Ok(reply)) => Ok(reply),
-            Ok(Err(failure @ Failure::ArchiveUnavailable)) => {
-                Err(wire::status::failure_because(failure, &handles.replica.archive_error()))
-            }
-            Ok(Err(Failure::DeadlinePassed)) => Err(slow()),
-            Err(_) if handles.replica.is_archive_awaited() => Err(slow()),
-            Ok(Err(failure)) => Err(failed(failure)),
-            Err(_) => Err(failed(Failure::DeadlinePassed)),
-        }
+        self.reader.read(replica, question).await
     }
-
-    fn leader(&self, replica: &Replica) -> Option<Leader> {
-        let node_id = replica.group().leadership().borrow().leader?;
-        let address = self.addresses.get(node_id)?;
-        Some(Leader { node_id, address })
-    }
-}
-
-/// A read accesses the ledger several times, and assumes that no step runs in between unless the
-/// read awaits. That is true on the group's thread, until a successor group moves the ledger to
-/// another thread.
-async fn read_on_worker(
-    node_id: u64,
-    leader: Option<Leader>,
-    replica: Arc<Replica>,
-    shards: Shards,
-    request: ReadRequest,
-) -> Result<ReadReply, Failure> {
-    let is_status = matches!(request.question, Some(Question::Status(_)));
-    let find = |shard| shards.borrow().get(&shard).map(|handles| Arc::clone(&handles.replica));
-    let reply = reads::answer_any(node_id, leader, &replica, find, request).await;
-    if is_status || !replica.group().is_ending() { reply } else { Err(Failure::NoLeader) }
 }
 
 fn term_of(replica: &Replica) -> u64 {
@@ -286,7 +255,7 @@ async fn finish(
 
 /// The `NO_LEADER` error for a shard that is not on this node. Its hint is a replica from the
 /// directory, which knows the leader.
-fn not_here(shards: &Shards, shard: u32) -> Status {
+pub(crate) fn not_here(shards: &Shards, shard: u32) -> Status {
     tracing::debug!(shard, "asked for a shard that is not on this node");
     let shard = u16::try_from(shard).ok();
     let keeper = shard.and_then(|shard| keepers(shards, shard).into_iter().next());

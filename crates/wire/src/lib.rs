@@ -31,6 +31,7 @@ pub mod limits;
 pub mod lists;
 pub mod proto;
 pub mod raise;
+mod read_answers;
 pub mod reply;
 pub mod session;
 pub mod signature;

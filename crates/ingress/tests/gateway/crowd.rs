@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
 use client::{Client, Currency, Freshness, ReadRequest, ReadResult, Request};
+use ledger::feature::{LEVEL_5, LEVEL_6};
 use serde_json::json;
-use tonic_health::pb::health_check_response::ServingStatus;
 use wire::convert::{account_id, envelope_id};
 use wire::proto::v1;
 use wire::proto::v1::read::Query;
@@ -123,9 +123,12 @@ async fn an_ended_envelope_is_read_again_only_for_its_position() {
 
 #[tokio::test]
 async fn reads_reach_nodes_together() {
-    let mut cluster = Cluster::start_leaderless(|_| ()).await;
-    cluster.elect(1);
-    cluster.wait_for(ServingStatus::Serving).await;
+    for level in [LEVEL_5, LEVEL_6] {
+        read_together(Cluster::start_at(level).await).await;
+    }
+}
+
+async fn read_together(mut cluster: Cluster) {
     let (client, mut accounts) = (sdk(&cluster).await, Vec::new());
     for opening in 1..=5 {
         accounts.push(

@@ -11,6 +11,7 @@ mod by_name;
 mod leg_order;
 mod list;
 mod page_time;
+mod read_costs;
 mod splits;
 mod transactions;
 

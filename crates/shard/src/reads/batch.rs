@@ -1,4 +1,4 @@
-//! Reads that a gateway sends together to one group. They share one confirmation of the leader.
+//! Reads that a gateway sends together to one group below feature level 6. They share one confirmation of the leader.
 
 use std::sync::Arc;
 

@@ -94,7 +94,7 @@ pub(crate) struct Shared {
     pub(crate) postings_sent: AtomicUsize,
     /// How many batches of reads reached a node.
     pub(crate) batches_read: AtomicU64,
-    /// The nodes refuse those batches, as after a split.
+    /// The nodes refuse the batches of level 5, as after a split.
     pub(crate) batches_fail: AtomicBool,
 }
 

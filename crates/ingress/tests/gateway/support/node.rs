@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use ledger::codec::{get_hot, put_cold, put_hot};
-use ledger::{AccountId, EventPlace, HoldId, OrderId, PostingKey, ScopedKey, Time};
+use ledger::{AccountId, EventPlace, Feature, HoldId, OrderId, PostingKey, ScopedKey, Time};
 use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
@@ -20,8 +20,9 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard, ShardServer};
 use wire::proto::cluster::{
     CredentialsAnswer, CutPage, CutPageQuestion, CutRows, DirectoryPage, EventsPage, Frame,
-    FrameAnswer, LiveCredential, NewestPage, ReadReplies, ReadReply, ReadRequest, ReplicaStatus,
-    StatementPage, StatementPages, StatementQuestion, StatementTotals, StatementsQuestion,
+    FrameAnswer, LiveCredential, NewestPage, ReadAnswer, ReadAnswers, ReadBatch, ReadReplies,
+    ReadReply, ReadRequest, ReplicaStatus, StatementPage, StatementPages, StatementQuestion,
+    StatementTotals, StatementsQuestion,
 };
 use wire::{Failure, Reply, reply, status};
 
@@ -65,6 +66,7 @@ struct FakeNode {
 #[tonic::async_trait]
 impl Shard for FakeNode {
     type SessionStream = BoxStream<'static, Result<FrameAnswer, Status>>;
+    type ReadEachStream = BoxStream<'static, Result<ReadAnswers, Status>>;
 
     async fn session(
         &self,
@@ -120,6 +122,22 @@ impl Shard for FakeNode {
             ..Default::default()
         };
         Ok(Response::new(reply))
+    }
+
+    async fn read_each(
+        &self,
+        request: Request<ReadBatch>,
+    ) -> Result<Response<Self::ReadEachStream>, Status> {
+        if !Feature::GatheredReads.is_on_at(self.shared.meta.lock().unwrap().directory().level()) {
+            return Err(Status::unimplemented("the last release has no such call"));
+        }
+        self.shared.batches_read.fetch_add(1, Ordering::SeqCst);
+        let mut answers = Vec::new();
+        for (place, read) in (0..).zip(request.into_inner().reads) {
+            let reply = self.read(Request::new(read)).await;
+            answers.push(ReadAnswer::new(place, reply.map(Response::into_inner)));
+        }
+        Ok(Response::new(futures::stream::iter(ReadAnswers::pack(answers)).map(Ok).boxed()))
     }
 }
 

@@ -3,7 +3,7 @@
 use client::TransferState::{Pending, Posted, Returned};
 use client::{JournalKind, ListQuery, Transfer, TransferId};
 
-use super::{Tenant, account, all, assert_fails, pay, pay_each};
+use super::{Tenant, account, all, assert_fails, pay, pay_each, read_costs};
 use crate::support::{Cluster, until};
 
 /// Moves history to the volumes after about 50 transfers.
@@ -73,6 +73,7 @@ fn each_filter_gives_its_part_of_the_whole_list_in_both_orders() {
     let cursor = tenant.page(&all(), &ListQuery::default()).unwrap().next_cursor.unwrap();
     let misplaced = tenant.page(&all().state(Posted), &ListQuery::default().cursor(cursor));
     assert_fails(misplaced, "PAGE_TOKEN_INVALID");
+    read_costs::check(&cluster);
 }
 
 #[test]
