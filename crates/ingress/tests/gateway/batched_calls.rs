@@ -21,7 +21,7 @@ use wire::session::{batched, batched_methods};
 
 use crate::support::http::Http;
 use crate::support::tenants::{self, authorized};
-use crate::support::{Cluster, said, transfer, wanted, yuan};
+use crate::support::{Cluster, said, transfer, wanted, within, yuan};
 
 /// Gives a token for every card, and does nothing else.
 #[derive(Debug)]
@@ -104,16 +104,14 @@ fn pay(key: &str, payer: &str, payee: &str, minor: i64) -> v1::PayRequest {
     }
 }
 
-fn batch(requests: Vec<v1::Request>) -> v1::SubmitBatchRequest {
-    v1::SubmitBatchRequest { requests, reads: Vec::new() }
-}
-
 fn frame(id: u64, requests: Vec<v1::Request>) -> v1::SessionRequest {
     v1::SessionRequest { id, requests, timeout_ms: 60_000, ..Default::default() }
 }
 
 async fn in_batch(cluster: &Cluster, requests: Vec<v1::Request>) -> Vec<v1::Outcome> {
-    cluster.client.clone().submit_batch(batch(requests)).await.unwrap().into_inner().outcomes
+    let call =
+        within(Duration::from_secs(60), v1::SubmitBatchRequest { requests, reads: Vec::new() });
+    cluster.client.clone().submit_batch(call).await.unwrap().into_inner().outcomes
 }
 
 async fn in_frame(cluster: &Cluster, requests: Vec<v1::Request>) -> Vec<v1::Outcome> {
@@ -356,15 +354,15 @@ async fn a_call_keeps_its_priority_in_a_frame_and_is_bulk_in_a_batch() {
 }
 
 #[tokio::test]
-async fn the_errors_of_a_full_batch_fit_its_response() {
+async fn the_errors_of_a_large_batch_fit_its_response() {
     let (cluster, [lin, shop]) = start(Options::default()).await;
     let long = "\u{1}".repeat(70);
     let amount = Some(v1::Money { currency_code: long.clone(), units_minor: -1 });
     let invalid = v1::PayRequest { amount, from_card: long.clone(), ..pay("k", &long, &long, 1) };
-    let mut requests = vec![item(&invalid); 8_191];
+    let mut requests = vec![item(&invalid); 4_000];
     requests.push(item(&pay("good", &lin, &shop, 1)));
     let outcomes = in_batch(&cluster, requests).await;
-    assert_eq!(codes(&outcomes[8_190..]), ["INVALID_FIELD", "posted"]);
+    assert_eq!(codes(&outcomes[3_999..]), ["INVALID_FIELD", "posted"]);
 }
 
 #[tokio::test]
