@@ -466,28 +466,9 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         timeout_ms: 1_000,
         question,
     };
-    match node.read(ask).await.ok()?.into_inner().answer? {
-        Answer::Status(status) => Some(status),
-        Answer::Account(_)
-        | Answer::Hold(_)
-        | Answer::Outcome(_)
-        | Answer::Statement(_)
-        | Answer::Cut(_)
-        | Answer::Directory(_)
-        | Answer::CutPage(_)
-        | Answer::Order(_)
-        | Answer::Events(_)
-        | Answer::Bucket(_)
-        | Answer::Transfers(_)
-        | Answer::Clock(_)
-        | Answer::IsSettled(_)
-        | Answer::TrialBalance(_)
-        | Answer::Credentials(_)
-        | Answer::Children(_)
-        | Answer::List(_)
-        | Answer::Batch(_)
-        | Answer::Statements(_) => None,
-    }
+    let answer = node.read(ask).await.ok()?.into_inner().answer?;
+    let Answer::Status(status) = answer else { return None };
+    Some(status)
 }
 
 /// Opens the demo's accounts. Fixed idempotency keys give the same accounts on every start.

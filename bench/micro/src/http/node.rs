@@ -19,7 +19,8 @@ use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard, ShardServer};
 use wire::proto::cluster::{
-    DirectoryPage, Frame, FrameAnswer, ReadReply, ReadRequest, ReplicaStatus, StatementPage,
+    DirectoryPage, Frame, FrameAnswer, ReadAnswer, ReadAnswers, ReadBatch, ReadReply, ReadRequest,
+    ReplicaStatus, StatementPage,
 };
 
 use super::{listen, new_runtime};
@@ -47,6 +48,7 @@ struct Node(Arc<Mutex<Ledger>>);
 #[tonic::async_trait]
 impl Shard for Node {
     type SessionStream = BoxStream<'static, Result<FrameAnswer, Status>>;
+    type ReadEachStream = BoxStream<'static, Result<ReadAnswers, Status>>;
 
     async fn session(
         &self,
@@ -65,6 +67,18 @@ impl Shard for Node {
             answer: request.into_inner().question.and_then(|it| answer(&ledger, it)),
             ..ReadReply::default()
         }))
+    }
+
+    async fn read_each(
+        &self,
+        request: Request<ReadBatch>,
+    ) -> Result<Response<Self::ReadEachStream>, Status> {
+        let mut answers = Vec::new();
+        for (place, read) in (0..).zip(request.into_inner().reads) {
+            let reply = self.read(Request::new(read)).await;
+            answers.push(ReadAnswer::new(place, reply.map(Response::into_inner)));
+        }
+        Ok(Response::new(futures::stream::iter([Ok(ReadAnswers { answers })]).boxed()))
     }
 }
 
