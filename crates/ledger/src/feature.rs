@@ -374,12 +374,22 @@ features! {
         LongRetries,
         /// Setting a webhook endpoint removes the header and the filter that the request omits.
         KeptSettings,
-        /// A judicial freeze of debits narrows an earlier judicial freeze of debits and credits.
-        WidestCourtOrders,
         /// A gateway fetches every posting for a summary, or for a statement with a filter.
         NodeScans,
         /// Only reads of accounts, envelopes and credentials of one group share a call to a node.
         GatheredReads,
+        /// An authority's second freeze replaces its first, so that one unfreeze lifts both.
+        FreezeOrders,
+        /// A multi-leg transfer pays again if its retry names another of its payers as the initiator.
+        OtherPayers,
+        /// A post that the payee's shard returns is released, and not held again.
+        KeptHolds,
+        /// An offer can be sent to an account that can never take it, and an envelope's share for such an account waits for the operator.
+        DeliverableGifts,
+        /// An envelope, an offer or the payment of a charge skips an ordinary account's password and limits.
+        CustomerSpending,
+        /// It is not recorded when a period was closed, or when an initial table was published.
+        DatedRecords,
         /// Each shard of a group has its own budget of due orders, so one payment can wait for thousands of them.
         SharedTimers,
     }
