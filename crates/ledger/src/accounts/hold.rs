@@ -4,7 +4,7 @@
 //! hold first expires it if it is overdue in log time, so a late timer never changes a decision.
 //!
 //! A post to another shard is *in transit* until that shard answers. Only then does it count as
-//! posted or, if it came back, as released. The hold ends after the last answer.
+//! posted. If it came back it is held again, or released if the hold was voided or has expired. The hold ends after the last answer.
 //!
 //! Invariant: `posted + in transit + released + remaining = amount` (I4), and only an active hold
 //! has anything remaining or in transit.

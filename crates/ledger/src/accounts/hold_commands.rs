@@ -1,5 +1,6 @@
 //! Placing, posting and voiding holds. Overdue holds are expired before any of these runs.
 
+use crate::accounts::account::{Account, BALANCE_MAX};
 use crate::accounts::hold::{Hold, HoldChange, HoldState, Transit};
 use crate::accounts::protection::{Approval, Debit, DebitId};
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
@@ -177,21 +178,35 @@ impl Ledger {
         Some(HoldId::from_u128(post.scoped.subject))
     }
 
-    /// Counts a post that the payee's shard has answered. Returned money is not held again.
+    /// Counts a post that the payee's shard has answered.
     pub(crate) fn settle_post(&mut self, id: HoldId, payment: &Payment, is_returned: bool) {
         let Some(stored) = self.holds.get(&id).copied() else { return };
         let Some(transit) = stored.transit.filter(|it| it.since <= payment.transfer) else {
             return;
         };
         let minor = payment.amount.minor();
+        let left = transit.minor.saturating_sub(minor);
+        let unanswered = (left > 0).then_some(Transit { minor: left, ..transit });
+        if is_returned && let Some(payer) = self.holding_again(&stored, transit, payment.amount) {
+            self.write_account(payer, None);
+            self.write_hold(Hold {
+                remaining: stored.remaining.saturating_add(minor),
+                transit: unanswered.map(|it| Transit { end: None, ..it }),
+                ..stored
+            });
+            self.report_hold(
+                &stored,
+                HoldChange::Released,
+                transit.end.map_or(0, |(_, rest)| rest),
+            );
+            return;
+        }
         let (change, posted) = if is_returned {
             (HoldChange::Released, stored.posted)
         } else {
             (HoldChange::Posted, stored.posted.saturating_add(minor))
         };
         self.report_hold(&stored, change, minor);
-        let left = transit.minor.saturating_sub(minor);
-        let unanswered = (left > 0).then_some(Transit { minor: left, ..transit });
         let hold = Hold { posted, transit: unanswered, ..stored };
         let Some((state, remaining)) = transit.end else {
             self.write_hold(hold);
@@ -200,6 +215,23 @@ impl Ledger {
         let is_unpaid = state == HoldState::Posted && posted == 0 && left == 0;
         let state = if is_unpaid { HoldState::Voided } else { state };
         self.release_hold(&stored, &Hold { remaining, ..hold }, state);
+    }
+
+    /// The payer with a returned post held again, if its hold is still in force.
+    fn holding_again(&self, hold: &Hold, transit: Transit, amount: Amount) -> Option<Account> {
+        let is_in_force = self.now < hold.expires_at
+            && transit.end.is_none_or(|(state, _)| state == HoldState::Posted);
+        // A payer at the largest balance has not got the money back.
+        let is_credited = |it: &Account| {
+            !it.closed && it.posted.saturating_add(amount.minor().into()) <= BALANCE_MAX
+        };
+        if !is_in_force || !self.has(Feature::KeptHolds) {
+            return None;
+        }
+        let payer = self.payee(&hold.debit).ok().filter(is_credited)?;
+        // A hold that still reserves money is counted already.
+        let holds = payer.holds.saturating_sub(hold.is_reserving().into());
+        Account { holds, ..payer }.with_hold(amount).ok()
     }
 
     /// The longest timeout at the current feature level.

@@ -4,6 +4,7 @@
 
 use ledger::HoldChange::{self, Expired, Placed, Posted, Released};
 use ledger::directory::{LEVEL_3, LEVEL_MAX, Name, NodeRecord, Record};
+use ledger::feature::LEVEL_5;
 use ledger::{
     AccountId, Authority, Command, Currency, EventPlace, Feature, FreezeScope, HoldId, HoldState,
     Refusal, Rejection, ScopedKey,
@@ -73,9 +74,9 @@ impl Held {
 }
 
 #[test]
-fn a_returned_post_is_released_and_never_posted() {
+fn below_its_level_a_returned_post_is_not_held_again() {
     for (level, state, posted, change) in
-        [(LEVEL_3, HoldState::Posted, 100, Posted), (LEVEL_MAX, HoldState::Voided, 0, Released)]
+        [(LEVEL_3, HoldState::Posted, 100, Posted), (LEVEL_5, HoldState::Voided, 0, Released)]
     {
         let mut held = Held::at(level);
         held.freeze_payee();
@@ -107,12 +108,15 @@ fn a_hold_ends_when_its_last_post_is_answered() {
 }
 
 #[test]
-fn the_rest_stays_held_after_a_part_has_come_back() {
+fn a_returned_post_is_held_again() {
     let mut held = Held::at(LEVEL_MAX);
     held.freeze_payee();
-    held.post(30, false);
-    held.scene.pass(1);
-    assert_eq!((held.read(), held.payer()), ((HoldState::Active, 0, 70), (0, 70)));
+    for (units, release_rest, left) in [(30, false, 100), (100, false, 100), (70, true, 70)] {
+        held.post(units, release_rest);
+        held.scene.pass(1);
+        held.scene.restart();
+        assert_eq!((held.read(), held.payer()), ((HoldState::Active, 0, left), (0, left)));
+    }
 
     let account = held.scene.payee.account;
     held.submit(Command::Unfreeze { account, authority: Authority::User });
@@ -120,6 +124,18 @@ fn the_rest_stays_held_after_a_part_has_come_back() {
     held.scene.pass(1);
     assert_eq!((held.read(), held.payer()), ((HoldState::Posted, 70, 0), (70, 0)));
     assert_eq!(held.events(), [(Placed, 100), (Released, 30), (Posted, 70)]);
+}
+
+#[test]
+fn a_post_that_returns_after_a_void_or_the_deadline_is_released() {
+    for wait_ms in [0, TIMEOUT_MS] {
+        let mut held = Held::at(LEVEL_MAX);
+        held.freeze_payee();
+        held.post(if wait_ms == 0 { 30 } else { 100 }, false);
+        held.submit(Command::Void { hold: held.hold });
+        held.scene.pass(wait_ms);
+        assert_eq!((held.read(), held.payer()), ((HoldState::Voided, 0, 0), (0, 0)));
+    }
 }
 
 #[test]
