@@ -133,10 +133,15 @@ impl Product for Offers {
             #[cfg(next_level)]
             Trigger::Due if now < Body::of(order).expires_at => Ok(reminder::send(Body::of(order))),
             Trigger::Made { terms, seed: _ } => make(order, terms, present),
-            Trigger::Paid { payer, amount, .. } => pay(Body::of(order), payer, amount, now),
+            Trigger::Paid { payer, amount, .. } => {
+                let body = Body::of(order);
+                // An unpaid offer does not keep its receiver open.
+                present.check_deliverable(body.terms.receiver, order.currency)?;
+                pay(body, payer, amount, now)
+            }
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-                ask(order, action, now)
+                ask(order, action, present)
             }
             Trigger::Told(_)
             | Trigger::Received { .. }
@@ -180,6 +185,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
         return Err(Rejection::SameAccount);
     }
     present.check_receiver(terms.receiver, order.tenant)?;
+    present.check_deliverable(terms.receiver, order.currency)?;
     let event = EventKind::OfferCreated { amount: terms.amount }.to(terms.sender);
     let body = Body { terms, state: State::Unpaid, expires_at: present.now.plus_ms(PAY_MS) };
     Ok(body.step().report(event))
@@ -197,8 +203,8 @@ fn pay(body: Body, payer: AccountId, amount: Amount, now: Time) -> Result<Step, 
 }
 
 /// Repeating an action that has already taken effect succeeds, and changes nothing.
-fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
-    let body = Body::of(order);
+fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Rejection> {
+    let (body, now) = (Body::of(order), present.now);
     let Terms { sender, receiver, amount } = body.terms;
     if matches!(action, Action::Accept { receiver: who } if who != receiver) {
         return Err(Rejection::OfferForAnother);
@@ -217,6 +223,8 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
             Err(Rejection::OfferEnded)
         }
         (State::Open, Action::Accept { .. }) => {
+            // An offer from before the feature was never checked.
+            present.check_deliverable(receiver, order.currency)?;
             let body = Body { state: State::Accepted, ..body };
             let paid_at = Time(body.expires_at.0.saturating_sub(OPEN_MS));
             let payout = Movement::pay([Payout { receiver, amount }]).agreed_at(paid_at);

@@ -325,7 +325,8 @@ impl Ledger {
             let Payment { transfer, leg, credit: receiver, amount, currency, .. } = payment;
             let payout = Payout { receiver, amount };
             self.record_paying_order(transfer, order);
-            self.keep_unclaimed(transfer, leg, order.slot(), currency, payout, why);
+            let kept = self.keep_unclaimed(transfer, leg, order.slot(), currency, payout, why);
+            self.schedule_return(kept, order);
         }
     }
 

@@ -374,6 +374,8 @@ pub struct Links {
     pub awaits: Option<AccountId>,
     /// An account whose postings count as [`crate::Decided::reported`]. No two orders follow the same one.
     pub follows: Option<AccountId>,
+    /// The account whose [record](crate::Guard::record) this order is.
+    pub record_of: Option<AccountId>,
     /// The group in which other orders can read this one ([`Present::group`]).
     pub group: Option<u128>,
     /// The refunds that the order is notified of.
@@ -491,5 +493,22 @@ impl<'a> Present<'a> {
     /// is missing or hidden from the tenant.
     pub fn check_receiver(self, receiver: AccountId, tenant: TenantId) -> Result<(), Rejection> {
         self.ledger.check_receiver(self.ledger.origin(tenant, None), &receiver)
+    }
+
+    /// Checks that an account is not known to refuse a currency for ever. A frozen one passes.
+    ///
+    /// # Errors
+    /// If it belongs on this shard, and is missing, closed or in another currency.
+    pub fn check_deliverable(
+        self,
+        receiver: AccountId,
+        currency: Currency,
+    ) -> Result<(), Rejection> {
+        if !self.has(Feature::DeliverableGifts) || !self.ledger.is_here(&receiver) {
+            return Ok(());
+        }
+        let account = self.ledger.payee(&receiver)?;
+        account.check_open()?;
+        if account.currency == currency { Ok(()) } else { Err(Rejection::CurrencyMismatch) }
     }
 }

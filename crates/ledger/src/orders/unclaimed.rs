@@ -4,6 +4,9 @@
 //! at its balance limit, the credit is retried daily. If it can never succeed, the operator may
 //! release the money to another account. That ends the order, so the money is paid once.
 //!
+//! An envelope's share that can never be credited waits a day for that, and then goes back to the sender. Its body also has the
+//! envelope, which may be only on disk by then. So the order sends it a message, for which the ledger fetches it.
+//!
 //! A refund to a closed wallet waits here only until the wallet's closure has taken it: see `accounts/closing.rs`.
 
 use bincode::{Decode, Encode};
@@ -19,7 +22,7 @@ use crate::model::slots::Slot;
 use crate::orders::movement::{Movement, Payout};
 use crate::orders::order::{Order, RETRY_MS};
 use crate::orders::product::{Input, Links, Present, Product, Trigger};
-use crate::orders::step::Step;
+use crate::orders::step::{Effect, Step};
 use crate::protocol::audit::{AuditAction, Privileged};
 use crate::protocol::rejection::Rejection;
 use crate::{codec, hash};
@@ -67,6 +70,29 @@ impl Ledger {
         self.orders.put(Order { balance, due, body, ..Order::new(id, OPERATOR, currency) });
         id
     }
+
+    /// Gives the money in `kept` a deadline, if it is a share of `from` that can never be credited.
+    pub(crate) fn schedule_return(&mut self, kept: OrderId, from: OrderId) {
+        if from.kind() == Some(AccountKind::Envelope)
+            && self.has(Feature::DeliverableGifts)
+            && let Some(order) = self.orders.get(&kept).filter(|it| it.due.is_none()).cloned()
+        {
+            let mut body = order.body.to_vec();
+            codec::put_hot(&from, &mut body);
+            let due = Some(self.now.plus_ms(RETRY_MS));
+            self.orders.put(Order { due, body: body.into(), ..order });
+        }
+    }
+
+    /// The step that refunds a share to the sender of its envelope. As with a release, its receiver's freeze holds it.
+    pub(crate) fn return_of_share(&self, kept: &Order, envelope: &Order) -> Option<Step> {
+        if self.freezes_unclaimed(receiver(kept)?) {
+            return None;
+        }
+        let sender = self.products.of(envelope.id)?.person(Some(envelope), Input::Action(&[]))?;
+        let all = Payout { receiver: sender, amount: Amount::from_minor(kept.balance).ok()? };
+        Some(Step::END.post(Movement::refund([all])))
+    }
 }
 
 /// The payee of an encoded action.
@@ -78,7 +104,18 @@ pub fn payee(action: &[u8]) -> Option<AccountId> {
 /// The intended receiver of an unclaimed order.
 #[must_use]
 pub fn receiver(order: &Order) -> Option<AccountId> {
-    codec::get_hot(&order.body).ok()
+    codec::peek_hot(&order.body).ok()
+}
+
+/// When its receiver is next offered the money. `None` if that account can never take it.
+#[must_use]
+pub fn retry_time(order: &Order) -> Option<Time> {
+    order.due.filter(|_| envelope(order).is_none())
+}
+
+/// The envelope to whose sender the money goes back at its deadline.
+fn envelope(order: &Order) -> Option<OrderId> {
+    codec::get_hot::<(AccountId, OrderId)>(&order.body).ok().map(|(_, envelope)| envelope)
 }
 
 pub(crate) struct Unclaimed;
@@ -118,7 +155,7 @@ impl Product for Unclaimed {
 
     /// Money with no retry scheduled does not keep its receiver's account open.
     fn links(&self, order: &Order) -> Links {
-        Links { awaits: order.due.and_then(|_| receiver(order)), ..Links::default() }
+        Links { awaits: retry_time(order).and_then(|_| receiver(order)), ..Links::default() }
     }
 
     fn person(&self, order: Option<&Order>, _: Input<'_>) -> Option<AccountId> {
@@ -139,6 +176,10 @@ fn retry_at(why: Rejection, now: Time) -> Option<Time> {
 }
 
 fn retry(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
+    if let Some(envelope) = envelope(order) {
+        let ask = Effect::Send(envelope, Vec::new());
+        return Ok(Step::wait(present.now.plus_ms(RETRY_MS)).with(ask));
+    }
     let receiver = receiver(order).ok_or(Rejection::AccountNotFound)?;
     let all = Movement::pay([Payout { receiver, amount: Amount::from_minor(order.balance)? }]);
     Ok(match present.ledger.check_credits(order, &all) {
@@ -154,7 +195,7 @@ fn release(order: &Order, action: &[u8], present: Present<'_>) -> Result<Step, R
         return Err(Rejection::OrderNotFound);
     }
     // A release must not be a way around a freeze.
-    if order.due.is_some() {
+    if retry_time(order).is_some() {
         return Err(Rejection::UnclaimedStillOwed);
     }
     if owner.is_some_and(|owner| present.ledger.freezes_unclaimed(owner)) {

@@ -267,15 +267,19 @@ fn over_http(run: &Run) {
     assert_eq!(run.balance(lin), 39_700);
 }
 
-/// Offers on several shards are accepted for closed accounts, and the operator pays them to another.
+/// Shares on several shards are claimed for closed accounts, and the operator pays them to another.
 fn unclaimed_money(run: &Run) {
     let (sender, heir) = (run.open("--opening 6.00"), run.open(""));
     let closed: Vec<String> = (0..6).map(|_| run.open("")).collect();
     for gone in &closed {
         run.done(&format!("account close {gone}"));
-        let offer = run.done(&format!("offer send {sender} {gone} 1.00 --currency CNY"));
+        run.refused(
+            &format!("offer send {sender} {gone} 1.00 --currency CNY"),
+            &["ACCOUNT_CLOSED"],
+        );
+        let sent = run.done(&format!("envelope send {sender} --total 1.00 --shares 1"));
         run.refused(&format!("account close {sender}"), &["offers that it has sent"]);
-        run.done(&format!("offer accept {} {gone}", offer["offer"].as_str().unwrap()));
+        run.done(&format!("envelope claim {} {gone}", sent["envelope"].as_str().unwrap()));
     }
     let list = || run.done("unclaimed list")["unclaimed"].as_array().cloned();
     let all = until("all of it is listed", || list().filter(|all| all.len() == 6));

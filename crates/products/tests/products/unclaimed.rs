@@ -3,10 +3,12 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
 
 use crate::cluster::{Cluster, SHARDS, person};
+use crate::operations::{self as op, Step, UNITS};
+use crate::scene::{self, Layout, Scene};
 use ledger::unclaimed::Action;
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Command, Currency, EventPlace, FreezeScope, OrderId,
-    Rejection,
+    AccountId, AccountKind, Amount, Authority, Command, Currency, EventPlace, FreezeScope,
+    LEVEL_MAX, OrderId, Rejection,
 };
 use products::{EventKind, offer};
 
@@ -89,4 +91,53 @@ fn money_for_a_frozen_account_stays_its_own() {
     let order = listed(&cluster)[0];
     assert_eq!(release(&mut cluster, order, person(3)), Err(Rejection::UnclaimedStillOwed));
     assert_eq!(heard(&mut cluster, account), [1, 0]);
+}
+
+/// Empties the payee's account into the payer's, and closes it.
+fn close_payee(scene: &mut Scene) {
+    let (payer, payee) = (scene.payer, scene.payee);
+    scene.ask(payee.tenant, op::pays(payee, payer.account, scene::OPENING)).unwrap();
+    scene.ask(payee.tenant, Command::Close { account: payee.account }).unwrap();
+}
+
+#[test]
+fn an_offer_to_a_closed_account_takes_no_money() {
+    for is_closed_first in [true, false] {
+        let mut scene = Scene::new(LEVEL_MAX, Layout::CrossShard, 1);
+        if is_closed_first {
+            close_payee(&mut scene);
+        }
+        let Step::Ask(tenant, pay) = op::send_offer(&mut scene) else { panic!("not a request") };
+        if is_closed_first {
+            assert_eq!(scene.outcomes.last().unwrap().1, Err(Rejection::AccountClosed));
+        } else {
+            close_payee(&mut scene);
+        }
+        scene.ask(tenant, pay).unwrap_err();
+        assert_eq!(scene.total(AccountKind::Offer), 0);
+    }
+}
+
+#[test]
+fn a_share_for_a_closed_account_goes_back_after_a_day_unless_that_is_frozen() {
+    const DAY_MS: u64 = 24 * 3_600_000;
+
+    for layout in [Layout::SameShard, Layout::CrossShard] {
+        let mut scene = Scene::new(LEVEL_MAX, layout, 1);
+        let Step::Ask(tenant, claim) = op::claim_envelope(&mut scene) else { panic!("a request") };
+        close_payee(&mut scene);
+        scene.ask(tenant, claim).unwrap();
+        let (account, authority) = (scene.payee.account, Authority::Judicial);
+        scene
+            .ask(tenant, Command::Freeze { account, scope: FreezeScope::Debit, authority })
+            .unwrap();
+        scene.pass(DAY_MS);
+        assert_eq!(scene.total(AccountKind::Unclaimed), UNITS.into());
+
+        scene.ask(tenant, Command::Unfreeze { account, authority }).unwrap();
+        scene.restart();
+        scene.pass(DAY_MS);
+        assert_eq!(scene.total(AccountKind::Unclaimed), 0);
+        assert_eq!(scene.balance(scene.payer), scene.total(AccountKind::Wallet));
+    }
 }

@@ -1,7 +1,7 @@
 //! Unclaimed funds: converts an operator's release to a ledger command, and stored orders to API
 //! responses.
 
-use ledger::unclaimed::{Action, receiver};
+use ledger::unclaimed::{Action, receiver, retry_time};
 use ledger::{Command, IdError, Order, TenantId};
 
 use super::answers::timestamp;
@@ -38,6 +38,6 @@ pub fn unclaimed(order: &Order) -> v1::Unclaimed {
         name: counter_name(order.id.payee()),
         receiver_account: receiver(order).map(account_name).unwrap_or_default(),
         amount: Some(money(order.currency, order.balance)),
-        retry_time: order.due.map(timestamp),
+        retry_time: retry_time(order).map(timestamp),
     }
 }

@@ -68,7 +68,7 @@ impl Ledger {
     /// dormant targets.
     pub(crate) fn missing_for_messages(&self, ask: &mut impl FnMut(ColdName)) {
         for message in self.mailbox.front() {
-            if self.may_make_target(message)
+            if (self.may_make_target(message) || returns_share(message))
                 && !message.to.is_handle()
                 && self.order(&message.to).is_none()
             {
@@ -134,6 +134,15 @@ impl Ledger {
         message: &OrderMessage,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
+        if returns_share(message) {
+            if let Some(kept) = self.orders.get(&message.from).cloned()
+                && let Some(envelope) = self.any_order(&message.to, fetched)
+                && let Some(step) = self.return_of_share(&kept, envelope)
+            {
+                self.run_background_step(position, &kept, &step)?;
+            }
+            return Ok(());
+        }
         self.touch_record(message.to);
         let order = self.target(message, fetched).ok_or(Rejection::OrderNotFound)?;
         let present = self.present_in(self.transfer_at(position));
@@ -165,4 +174,10 @@ impl Ledger {
         message.kind == MessageKind::Sent
             && self.products.of(message.to).is_some_and(|product| product.is_made_by_message())
     }
+}
+
+/// Whether it is from an [unclaimed](crate::unclaimed) share that is due to go back to its sender.
+fn returns_share(message: &OrderMessage) -> bool {
+    (message.from.kind(), message.to.kind())
+        == (Some(AccountKind::Unclaimed), Some(AccountKind::Envelope))
 }

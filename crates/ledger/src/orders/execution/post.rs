@@ -122,6 +122,7 @@ impl Ledger {
             if self.is_late_refund(kind, payout.receiver, why) {
                 self.pass_to_closure(kept, order.id, payout);
             } else {
+                self.schedule_return(kept, order.id);
                 self.report_not_received(order.id, payout, why);
             }
         }

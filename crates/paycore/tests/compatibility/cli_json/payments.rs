@@ -100,9 +100,10 @@ fn envelopes_and_offers(cli: &mut Recorder) {
     let offer = cli.get("offer", "offer send acc_lin acc_wang 2.00 --currency CNY");
     cli.run(&format!("offer show {offer}"));
     cli.run(&format!("offer return {offer}"));
-    // An offer accepted for a closed account becomes unclaimed funds.
-    let offer = cli.get("offer", "offer send acc_lin acc_gone 2.00 --currency CNY");
-    cli.run(&format!("offer accept {offer} acc_gone"));
+    let offer = cli.get("offer", "offer send acc_lin acc_wang 2.00 --currency CNY");
+    cli.run(&format!("offer accept {offer} acc_wang"));
+    // A share claimed for a closed account becomes unclaimed funds.
+    cli.run(&format!("envelope claim {envelope} acc_gone"));
     let listed = cli.wait("unclaimed list", |list| any_has(&list["unclaimed"], "name"));
     let name = listed["unclaimed"][0]["name"].as_str().unwrap();
     cli.run(&format!("unclaimed release {name} acc_lin"));
