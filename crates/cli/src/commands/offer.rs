@@ -46,7 +46,7 @@ struct Send {
     /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// Apply the sender's payment limits, as `paycore pay` does
+    /// Apply the limits of class 1 also to a sender without a password, an identity or a daily limit
     #[arg(long)]
     within_limits: bool,
     #[command(flatten)]

@@ -4,6 +4,8 @@
 //! order, the wallet's *record*, which the [`Guard`] reads. [`Ledger::approve`] is the last check
 //! before a wallet's money is moved or held, whether a command or a product's step asks for it.
 //!
+//! An ordinary account passes the same check when it pays an envelope, an offer or a charge, if its record [has limits](Guard::has_limits).
+//!
 //! Invariants:
 //! - A debit and the change to the record are one entry. A rejected request changes neither.
 //! - A protected wallet without a record cannot pay.
@@ -17,12 +19,13 @@ use crate::directory::Directory;
 use crate::feature::Feature;
 use crate::history::journal::PostedLeg;
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::Report;
-use crate::protocol::batch::Signed;
+use crate::protocol::batch::{Leg, Signed};
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::setting::Setting;
@@ -51,6 +54,9 @@ pub trait Guard {
 
     /// Whether the record has something that only a person's account has.
     fn is_personal(&self, record: &Order) -> bool;
+
+    /// Whether the record has something that limits what its customer spends.
+    fn has_limits(&self, record: &Order) -> bool;
 
     /// The decoded record, if the wallet has enrolled the key of a signature.
     fn with_device_key(&self, record: &Order, signed: &Signed) -> Option<DecodedRecord>;
@@ -96,9 +102,23 @@ pub enum DebitId {
 /// Whether a debit has yet to pass the guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Approval {
+    /// If the payer is protected.
     Needed,
+    /// Also if it is not. See [`Guard::has_limits`].
+    Required,
     /// See [`Guard::has_approved`].
     Given,
+}
+
+impl Approval {
+    #[inline]
+    const fn is_missing(self, payer: &Account) -> bool {
+        match self {
+            Self::Needed => payer.protected,
+            Self::Required => true,
+            Self::Given => false,
+        }
+    }
 }
 
 impl Debit {
@@ -145,8 +165,8 @@ impl Ledger {
         legs: &[PostedLeg],
         approval: Approval,
     ) -> Result<(), Rejection> {
-        if legs.iter().any(|leg| leg.debit.protected) && approval == Approval::Needed {
-            return self.approve(&self.debits(position, legs));
+        if legs.iter().any(|leg| approval.is_missing(&leg.debit)) {
+            return self.approve(&self.debits(position, legs, approval));
         }
         Ok(())
     }
@@ -159,7 +179,7 @@ impl Ledger {
         debit: Debit,
         approval: Approval,
     ) -> Result<(), Rejection> {
-        if payer.protected && approval == Approval::Needed {
+        if approval.is_missing(payer) {
             return self.approve(&[(*payer, debit)]);
         }
         Ok(())
@@ -175,15 +195,45 @@ impl Ledger {
         }
     }
 
+    /// The approval that a caller's transfer needs.
+    #[inline]
+    pub(crate) fn approval_of_transfer(&self, tenant: TenantId, leg: &Leg) -> Approval {
+        let is_limited = OrderId::of_payee(leg.credit).is_some()
+            && self.orders.has_record(&leg.debit)
+            && self.is_limited_spending(tenant, leg);
+        if is_limited { Approval::Required } else { Approval::Needed }
+    }
+
+    /// A merchant's refunds and returned shares pay a charge too, under other payee ids.
     #[cold]
-    fn debits(&self, position: u16, legs: &[PostedLeg]) -> Vec<(Account, Debit)> {
+    fn is_limited_spending(&self, tenant: TenantId, leg: &Leg) -> bool {
+        let order = OrderId::credited_by(leg.credit).filter(|it| it.payee() == leg.credit);
+        let is_spending = matches!(
+            order.and_then(OrderId::kind),
+            Some(AccountKind::Envelope | AccountKind::Offer | AccountKind::Charge)
+        );
+        let payer = self.owned(&leg.debit, tenant).ok().filter(|it| !it.protected);
+        is_spending
+            && self.has(Feature::CustomerSpending)
+            && payer
+                .and_then(|it| self.record_of(&it))
+                .is_some_and(|(guard, record)| guard.has_limits(&record))
+    }
+
+    #[cold]
+    fn debits(
+        &self,
+        position: u16,
+        legs: &[PostedLeg],
+        approval: Approval,
+    ) -> Vec<(Account, Debit)> {
         let debit = |(leg, number): (&PostedLeg, u8)| {
             let payee = leg.remote.map_or(leg.credit.id, |remote| remote.account);
             let id = DebitId::Leg(self.transfer_at(position), number);
             let revocable = (!self.is_here(&payee)).then_some((id, self.now.plus_ms(RETURN_MS)));
             (leg.debit, Debit { revocable, ..Debit::new(payee, leg.amount) })
         };
-        legs.iter().zip(0..).filter(|(leg, _)| leg.debit.protected).map(debit).collect()
+        legs.iter().zip(0..).filter(|(leg, _)| approval.is_missing(&leg.debit)).map(debit).collect()
     }
 
     /// Approves all debits of a request, or none. Nothing may fail after it has succeeded.
@@ -222,9 +272,15 @@ impl Ledger {
         Ok(())
     }
 
-    /// Subtracts returned money from a protected wallet's limit counters.
+    /// Subtracts returned money from a wallet's limit counters.
     pub(crate) fn release_debit(&mut self, payer: AccountId, debit: DebitId, minor: u64) {
-        if let Some(wallet) = self.protected_wallet(payer)
+        let may_be_counted = |wallet: &&Account| {
+            wallet.protected
+                || (matches!(debit, DebitId::Leg(..))
+                    && self.has(Feature::CustomerSpending)
+                    && self.orders.has_record(&payer))
+        };
+        if let Some(wallet) = self.accounts.get(&payer).map(|it| &it.account).filter(may_be_counted)
             && let Some((guard, record)) = self.record_of(wallet)
             && let Some(body) = guard.release(&record, debit, minor)
         {

@@ -85,6 +85,8 @@ struct Linked {
     grouped: BTreeSet<(u128, OrderId)>,
     funding: BTreeSet<(FundedPayment, OrderId)>,
     followed: HashSet<AccountId, Fixed>,
+    /// Spares the other accounts the hash from which a record's id derives.
+    with_record: HashSet<AccountId, Fixed>,
 }
 
 impl Linked {
@@ -108,6 +110,12 @@ impl Linked {
                 self.grouped.remove(&(name, order.id));
             }
             self.grouped.extend(new.group.map(|name| (name, order.id)));
+        }
+        if old.record_of != new.record_of {
+            if let Some(account) = old.record_of {
+                self.with_record.remove(&account);
+            }
+            self.with_record.extend(new.record_of);
         }
         if let Some(payment) = old.funds {
             self.funding.remove(&(payment, order.id));
@@ -249,6 +257,11 @@ impl Orders {
     #[inline]
     pub(crate) fn is_followed(&self, account: &AccountId) -> bool {
         self.linked.followed.contains(account)
+    }
+
+    #[inline]
+    pub(crate) fn has_record(&self, account: &AccountId) -> bool {
+        self.linked.with_record.contains(account)
     }
 
     pub(crate) fn is_any_followed(&self) -> bool {

@@ -5,8 +5,8 @@ use ledger::{
     Rejection, Report, Signed, TenantId,
 };
 
-use crate::customer::Body;
 use crate::customer::wallet::guard;
+use crate::customer::{Body, Identity};
 use crate::event::repayment::Kind;
 use crate::model::ids::{Wallet, is_closure, record_id};
 use crate::{credit, repayment};
@@ -51,6 +51,12 @@ impl Guard for WalletGuard {
     fn is_personal(&self, record: &Order) -> bool {
         let body = Body::of(record);
         body.password.is_some() || body.handle().is_some() || body.identity.is_face_checked
+    }
+
+    /// A record alone is not enough: a shop gets one with its first card or merchant key.
+    fn has_limits(&self, record: &Order) -> bool {
+        let body = Body::of(record);
+        body.password.is_some() || body.day_max.is_some() || body.identity != Identity::UNKNOWN
     }
 
     fn with_device_key(&self, record: &Order, signed: &Signed) -> Option<DecodedRecord> {

@@ -12,7 +12,6 @@ use super::body::{Body, Card};
 use super::cards::{self, bind, check_label};
 use super::counters::{Counted, Origin};
 use super::identity::Identity;
-use super::owner::owner_of;
 use super::payment::{self, Payment, Way};
 use super::{Owner, bill_links, money, password, services};
 use crate::event::EventKind;
@@ -169,9 +168,13 @@ impl Product for Customers {
         }
     }
 
-    /// The records of one owner share their limits.
+    /// The records of one owner share their limits. This runs on every change, so it decodes only the first two fields.
     fn links(&self, order: &Order) -> Links {
-        Links { group: owner_of(order).map(|Owner(name)| name), ..Links::default() }
+        let Ok((owner, account)) = codec::peek_hot::<(Option<Owner>, AccountId)>(&order.body)
+        else {
+            return Links::default();
+        };
+        Links { group: owner.map(|Owner(name)| name), record_of: Some(account), ..Links::default() }
     }
 
     fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<ledger::Privileged> {
@@ -302,7 +305,7 @@ fn moved(
     {
         return Err(Rejection::RepaymentInProgress);
     }
-    body.check_currency(order, present)?;
+    Body::check_currency(order, present)?;
     let payee = if wanted.kind == Kind::TopUp { Payee::TopUp } else { Payee::Card };
     let consent =
         body.authorize(payee(wanted.card), wanted.amount, Way::Online, order.currency, present)?;

@@ -651,7 +651,7 @@ fn limits_in_another_currency_are_converted_or_its_first_payment_is_refused() {
     let mut scene = dollars(LEVEL_5);
     assert_eq!(pay(&mut scene, 20_000), Ok(()));
     scene.raise_level_to(ledger::feature::LEVEL_6);
-    assert_eq!(pay(&mut scene, 20_000), Ok(()), "a wallet that has paid goes on");
+    assert_eq!(pay(&mut scene, 20_000), Err(Rejection::CurrencyWithoutLimits));
 
     let mut scene = dollars(LEVEL_MAX);
     assert_eq!(pay(&mut scene, 1), Err(Rejection::CurrencyWithoutLimits));
@@ -663,6 +663,30 @@ fn limits_in_another_currency_are_converted_or_its_first_payment_is_refused() {
     scene.pass(2 * HOUR_MS);
     assert_eq!(pay(&mut scene, 20_000), over(14_000, Limit::Ever));
     assert_eq!(pay(&mut scene, 14_000), Ok(()));
+}
+
+#[test]
+fn an_ordinary_accounts_password_and_limit_cover_its_gifts_and_purchases() {
+    let payments: [fn(&mut Scene) -> Step; 3] = [op::pay_charge, op::send_envelope, op::send_offer];
+    for (prepare, layout) in payments.into_iter().flat_map(|it| LAYOUTS.map(|layout| (it, layout)))
+    {
+        let mut scene = Scene::new(LEVEL_MAX, layout, 1);
+        op::customer(&mut scene, scene.payer);
+        let Step::Ask(_, pay) = prepare(&mut scene) else { panic!("not a request") };
+        scene.act(&Action::Limit(Some(UNITS - 1))).unwrap();
+        assert_eq!(scene.command(pay.clone()), over(UNITS - 1, Limit::User));
+        assert_eq!(scene.send(scene.payee.account, UNITS), Ok(()), "the tenant's own instruction");
+
+        scene.act(&Action::Limit(None)).unwrap();
+        scene.act(&Action::Password { old: None, new: Some(RIGHT) }).unwrap();
+        scene.restart();
+        assert_eq!(scene.command(pay.clone()), Err(Rejection::PasswordNeeded));
+        scene.act(&Action::Prove(RIGHT)).unwrap();
+        assert_eq!(scene.command(pay.clone()), Ok(()));
+        scene.act(&Action::Prove(RIGHT)).unwrap();
+        scene.command(pay).unwrap_err();
+        assert_eq!(scene.used(Count::Ever), UNITS, "a payment that came back does not count");
+    }
 }
 
 #[test]
