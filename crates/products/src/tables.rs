@@ -48,7 +48,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use self::currencies::{LIMIT_CURRENCIES, LimitCurrencies, Scale};
+use self::currencies::{LimitCurrencies, Scale};
 use self::parsed::parsed;
 use crate::model::calendar::{BusinessDate, MINUTES_A_DAY};
 use crate::model::rate::{Fee, Rate};
@@ -60,6 +60,7 @@ pub use changes::{Change, changes, complete, resets};
 pub use credit::{
     CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, has_application_policy,
 };
+pub use currencies::LIMIT_CURRENCIES;
 pub(crate) use currencies::has_limits;
 pub use score::{SCORE, ScoreTable, Uplift};
 

@@ -10,7 +10,8 @@
 use std::collections::BTreeSet;
 
 use ledger::directory::{Name, Record};
-use ledger::{Currency, Directory, Feature, Setting, TenantId};
+use ledger::{Currency, Directory, Feature, Setting, TenantId, Time};
+use products::tables::LIMIT_CURRENCIES;
 
 use crate::convert::{FieldViolation, Intent, Refusal, direct, untimed_key};
 
@@ -25,11 +26,12 @@ const END_METHODS: &str = "end-methods:";
 type Ask = fn(&Directory, &BTreeSet<TenantId>) -> Vec<Question>;
 
 /// Each kind of question, with the feature whose raise asks it.
-const QUESTIONS: [(Feature, Ask); 4] = [
+const QUESTIONS: [(Feature, Ask); 5] = [
     (Feature::UniformRules, lending_caps),
     (Feature::UniformRules, tenant_pairs),
     (Feature::UniformRules, unbound_consent),
     (Feature::EnabledMethods, attested_methods),
+    (Feature::CurrencyLimits, other_currencies),
 ];
 
 #[derive(Debug)]
@@ -156,6 +158,19 @@ fn unbound_consent(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Q
     relying.map(ask).collect()
 }
 
+/// The directory does not know the accounts' currencies, so every cluster is asked.
+fn other_currencies(directory: &Directory, _: &BTreeSet<TenantId>) -> Vec<Question> {
+    let is_undecided = directory.table_at(LIMIT_CURRENCIES, Time(u64::MAX)).is_none();
+    let question = is_undecided.then(|| Question {
+        answer: "cny-only".to_owned(),
+        text: format!(
+            "after the raise, a customer pays in another currency than CNY only once the table `{LIMIT_CURRENCIES}` converts \
+             the limits to it; publish that table, or confirm that no customer does with"
+        ),
+    });
+    question.into_iter().collect()
+}
+
 fn unkeyed_owners() -> Question {
     Question {
         answer: "no-owners".to_owned(),
@@ -208,7 +223,7 @@ mod tests {
     fn begun_at(level: u32) -> Directory {
         let mut directory = Directory::default();
         if Feature::TenantIsolation.is_on_at(level) {
-            set(&mut directory, Name::AllTenants, Record::AllowedUntil(ledger::Time(0)));
+            set(&mut directory, Name::AllTenants, Record::AllowedUntil(Time(0)));
         }
         for tenant in [TenantId(0), SHOP].into_iter().filter(|_| level != LEVEL_5) {
             set(&mut directory, Name::EarlierTenant(Some(tenant)), Record::Level(level));
@@ -220,7 +235,7 @@ mod tests {
     /// The answers that a raise to level 6 still waits for, besides those that every raise needs.
     fn missing(directory: &Directory, accept: &[&str]) -> Vec<String> {
         let mut answers = all_missing(directory, accept);
-        answers.retain(|answer| !answer.starts_with(END_METHODS));
+        answers.retain(|answer| !answer.starts_with(END_METHODS) && answer != "cny-only");
         answers
     }
 
@@ -252,7 +267,7 @@ mod tests {
     fn a_command_answers_as_well_as_the_request() {
         let mut directory = begun_at(1);
         set(&mut directory, Name::LendingCap(SHOP, Currency::CNY), Record::Number(0));
-        set(&mut directory, Name::AllTenants, Record::AllowedUntil(ledger::Time(9)));
+        set(&mut directory, Name::AllTenants, Record::AllowedUntil(Time(9)));
         assert_eq!(missing(&directory, &["bound-consent:0"]), ["bound-consent:7"]);
         assert_eq!(missing(&directory, &["bound-consent:0", "bound-consent:7"]), [""; 0]);
     }
@@ -281,12 +296,23 @@ mod tests {
 
     #[test]
     fn a_cluster_without_a_password_secret_is_asked_about_owners() {
-        let mut accept = ["end-methods:0", "end-methods:others"].map(str::to_owned).to_vec();
+        let mut accept =
+            ["end-methods:0", "end-methods:others", "cny-only"].map(str::to_owned).to_vec();
         let without =
             |accept: &[String]| check(&begun_at(LEVEL_5), LEVEL_6, accept, false).unwrap();
         assert!(without(&accept).unwrap_err().to_string().contains("--accept no-owners"));
         accept.push("no-owners".to_owned());
         assert_eq!(without(&accept), Ok(()));
+    }
+
+    #[test]
+    fn other_currencies_are_asked_about_until_a_table_converts_them() {
+        let mut directory = begun_at(LEVEL_5);
+        let accept = ["end-methods:0", "end-methods:others"];
+        assert_eq!(all_missing(&directory, &accept), ["cny-only"]);
+        let table = Record::Table(r#"{"scale_ppm": {"USD": 140000}}"#.to_owned());
+        set(&mut directory, Name::Table(LIMIT_CURRENCIES.to_owned(), Time(9)), table);
+        assert_eq!(all_missing(&directory, &accept), [""; 0]);
     }
 
     #[test]
@@ -302,9 +328,9 @@ mod tests {
     fn each_tenants_methods_are_kept_or_ended() {
         let mut directory = begun_at(LEVEL_5);
         set(&mut directory, Name::ProtectedByDefault(SHOP), Record::Switch(true));
-        let all = ["end-methods:0", "end-methods:7", "end-methods:others"];
+        let all = ["end-methods:0", "end-methods:7", "end-methods:others", "cny-only"];
         assert_eq!(all_missing(&directory, &[]), all);
-        let answers = [all[0], "keep-methods:7", "keep-methods:9", all[2]];
+        let answers = [all[0], "keep-methods:7", "keep-methods:9", all[2], all[3]];
         assert_eq!(all_missing(&directory, &answers), [""; 0]);
         let answers = answers.map(str::to_owned);
         assert_eq!([LEVEL_5, LEVEL_6].map(|level| decisions(level, &answers).count()), [0, 2]);

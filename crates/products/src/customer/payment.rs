@@ -120,7 +120,7 @@ pub(super) fn pay(
         Grounds::ServiceOrder(_) => Consent::default(),
         Grounds::Mandate(link) => body.use_mandate(link, Payee::of(payee), amount, now)?,
         Grounds::Request => {
-            body.check_currency(customer, present)?;
+            Body::check_currency(customer, present)?;
             body.authorize(Payee::of(payee), amount, way, currency, present)?
         }
     };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ledger::{AMOUNT_MAX, Currency, Directory, Feature, Time};
 use serde::{Deserialize, Serialize};
 
-pub(super) const LIMIT_CURRENCIES: &str = "limit_currencies";
+pub const LIMIT_CURRENCIES: &str = "limit_currencies";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]

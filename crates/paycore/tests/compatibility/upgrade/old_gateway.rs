@@ -24,7 +24,7 @@ fn an_old_gateway_holds_up_the_raise_and_is_refused_after_it() {
     cluster.json("alias put acc_other acc_payee");
 
     let raise = format!("cluster raise-level {} --topology cluster.toml --yes", ledger::LEVEL_MAX);
-    let raise = format!("{raise} --accept end-methods:0,end-methods:others,no-owners");
+    let raise = format!("{raise} --accept end-methods:0,end-methods:others,no-owners,cny-only");
     let (code, _, err) = cluster.run(&raise);
     assert!(code == 3 && err.contains("restart every gateway"), "{code}: {err}");
     assert!(cluster.stop_gateway().success());

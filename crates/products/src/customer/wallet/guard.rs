@@ -36,7 +36,7 @@ pub(crate) fn approve(
 ) -> Result<(Vec<u8>, Option<Report>), Rejection> {
     let Present { now, directory, .. } = present;
     let amount = requested(body, debit, now);
-    body.check_currency(record, present)?;
+    Body::check_currency(record, present)?;
     let consent =
         body.authorize(Payee::of(debit.payee), amount, Way::Online, record.currency, present)?;
     // Room for the limits of the authorization and of cards too.

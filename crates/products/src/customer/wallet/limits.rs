@@ -2,10 +2,10 @@
 
 use ledger::{Currency, Directory, Limit, Order, Present, Rejection, Time};
 
+use crate::customer::Count;
 use crate::customer::body::Body;
 use crate::customer::counters::{Cap, Counted};
 use crate::customer::owner::Others;
-use crate::customer::{Count, Counters};
 use crate::message::consent::Method;
 use crate::model::calendar::BusinessDate;
 use crate::tables::{Authorizations, Cards, Payments, has_limits};
@@ -36,15 +36,12 @@ pub(super) fn attested_limit(
 }
 
 impl Body {
-    /// Refuses a first payment in a currency without limits. A wallet that has paid before keeps the tables' own numbers, so that
-    /// neither a raise nor a new table locks its money in.
+    /// Refuses a payment in a currency without limits.
     pub(in crate::customer) fn check_currency(
-        &self,
         record: &Order,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        let has_limits = has_limits(present.directory, record.currency, present.now)
-            || self.counters != Counters::default();
+        let has_limits = has_limits(present.directory, record.currency, present.now);
         if has_limits { Ok(()) } else { Err(Rejection::CurrencyWithoutLimits) }
     }
 
