@@ -336,18 +336,17 @@ impl Reads {
         }
     }
 
-    /// Whether an account has a customer record. A record is never removed, so a stale `true` is
-    /// safe.
-    pub(crate) async fn has_customer(
+    /// An account's customer record, which may be stale. A record is never removed.
+    pub(crate) async fn find_customer(
         &self,
         context: TenantContext<'_>,
         account: AccountId,
         deadline: Instant,
-    ) -> Result<bool, Status> {
+    ) -> Result<Option<Order>, Status> {
         match self.customer_order(context, account, ReadOptions { stale_ok: true, deadline }).await
         {
-            Ok(_) => Ok(true),
-            Err(status) if status.code() == Code::NotFound => Ok(false),
+            Ok((record, ..)) => Ok(Some(record)),
+            Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status),
         }
     }

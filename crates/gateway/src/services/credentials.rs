@@ -39,7 +39,16 @@ impl Api {
         change: &AccessChange,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        self.ensure_customer(grant, key, change.account, &caller).await?;
+        // A credential uses no limit, so the record need not know its owner yet.
+        if self
+            .reads
+            .find_customer(grant.context(), change.account, caller.deadline)
+            .await?
+            .is_none()
+        {
+            self.make_record(grant, key, &wire::convert::account_name(change.account), &caller)
+                .await?;
+        }
         Ok(self.writer.write(Ok(grant.attribute(change.intent())), caller).await?)
     }
 

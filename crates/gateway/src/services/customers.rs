@@ -70,6 +70,7 @@ impl Api {
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
         let BoundCard { make, bind, call } = new.bound(token, fingerprint, currency);
         self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?;
+        self.link_named_owners(grant, [&asked.account], deadline).await?;
         let posted = self.writer.write(Ok(bind), caller).await?;
         self.record_funding(call, funding, deadline).await;
         Ok(posted)
@@ -103,8 +104,20 @@ impl Api {
         self.write_with_consent(&grant, intent, account, password, caller).await
     }
 
-    /// Creates an account's customer record, unless it exists.
+    /// Creates an account's customer record unless it exists, and links it to the account's owner.
     pub(crate) async fn make_customer(
+        &self,
+        grant: &Grant,
+        key: &str,
+        account: &str,
+        caller: &Caller,
+    ) -> Result<(), Status> {
+        self.make_record(grant, key, account, caller).await?;
+        let id = named_account("account", account, grant.context()).map_err(refused)?;
+        self.link_new_customer(grant, id, caller.deadline).await.map(drop)
+    }
+
+    pub(super) async fn make_record(
         &self,
         grant: &Grant,
         key: &str,
@@ -247,7 +260,7 @@ impl Customers for Api {
             let owner = convert::derived_owner(grant.tenant, &asked.owner);
             self.key_owner(&mut intent, owner.0, caller.deadline).await?;
         }
-        self.make_customer(&grant, &asked.idempotency_key, &asked.account, &caller).await?;
+        self.make_record(&grant, &asked.idempotency_key, &asked.account, &caller).await?;
         Ok(Response::new(self.writer.write(Ok(intent), caller).await?))
     }
 

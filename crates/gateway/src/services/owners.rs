@@ -1,8 +1,8 @@
 //! Tells the products who owns a wallet.
 //!
 //! The `owner` of a new account is only written to disk, so that it costs no memory. The rules about a
-//! person read customer records, which are in memory. So before a wallet gets credit or a score, or is
-//! paid by a credit line of its own slot, the gateway copies its owner into its customer record.
+//! person read customer records, which are in memory. So before a wallet first uses its limits, gets credit or a
+//! score, or is paid by a credit line of its own slot, the gateway copies its owner into its customer record.
 //!
 //! That record outlives an erasure, so it gets the owner's MAC. A gateway without the secret links no wallet.
 
@@ -40,6 +40,21 @@ impl Api {
     ) -> Result<(), Status> {
         let owners = self.owners(grant.tenant, accounts, deadline).await?;
         self.link(grant.tenant, owners, deadline).await
+    }
+
+    /// Links a wallet that has not used its limits yet, so that it shares them from its first payment on. Returns whether it had a
+    /// customer record.
+    pub(crate) async fn link_new_customer(
+        &self,
+        grant: &Grant,
+        account: AccountId,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        let record = self.reads.find_customer(grant.context(), account, deadline).await?;
+        if record.as_ref().is_none_or(|it| customer::Body::of(it).may_lack_owner()) {
+            Box::pin(self.link_owners(grant, vec![account], deadline)).await?;
+        }
+        Ok(record.is_some())
     }
 
     /// Like [`Self::link_owners`], for account names. A malformed name is left for its own request

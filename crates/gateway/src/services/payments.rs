@@ -196,7 +196,7 @@ impl Api {
         Ok(PaymentCodes(passwords.secrets()))
     }
 
-    /// Creates the payer's customer record, unless it exists.
+    /// Like [`Self::make_customer`], without a write if the record exists.
     pub(crate) async fn ensure_customer(
         &self,
         grant: &Grant,
@@ -204,10 +204,10 @@ impl Api {
         payer: AccountId,
         caller: &Caller,
     ) -> Result<(), Status> {
-        if self.reads.has_customer(grant.context(), payer, caller.deadline).await? {
+        if self.link_new_customer(grant, payer, caller.deadline).await? {
             return Ok(());
         }
-        self.make_customer(grant, key, &account_name(payer), caller).await
+        self.make_record(grant, key, &account_name(payer), caller).await
     }
 }
 

@@ -440,14 +440,15 @@ fn the_accounts_of_one_owner_have_one_limit() {
     assert!(code == 3 && said.contains("LIMIT_EXCEEDED"), "{said}");
     cluster.json(&format!("pay {second} {shop} 400.00 --currency CNY"));
 
-    // An account opened with a class shares its owner's limit at once.
-    let open = "account open --currency CNY --opening 1.00 --owner lin --class";
-    let third = cluster.json(&format!("{open} 1"))["account"].as_str().unwrap().to_owned();
+    // An account shares its owner's limit from its first payment on, also without an identity.
+    let open = "account open --currency CNY --opening 1.00 --owner lin";
+    let third = cluster.json(open)["account"].as_str().unwrap().to_owned();
     let (_, _, said) = cluster.run(&format!("pay {third} {shop} 0.01 --currency CNY"));
     assert!(said.contains("LIMIT_EXCEEDED"), "{said}");
-    assert_eq!(cluster.run(&format!("{open} 2")).0, 64, "class 2 needs --name-checked");
+    assert_eq!(cluster.run(&format!("{open} --class 2")).0, 64, "class 2 needs --name-checked");
     for replayed in [false, true] {
-        let opened = cluster.json(&format!("{open} 2 --name-checked --idempotency-key fourth"));
+        let opened =
+            cluster.json(&format!("{open} --class 2 --name-checked --idempotency-key fourth"));
         assert_eq!(opened["replayed"], replayed);
         let list = format!("card list {}", opened["account"].as_str().unwrap());
         assert_eq!(cluster.json(&list)["class"], 2);

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Feature, Limit, Order, Present, Rejection, TenantId, codec};
 
 use super::body::Body;
-use super::counters::{Count, Counted};
+use super::counters::{Count, Counted, Counters};
 use crate::model::calendar::BusinessDate;
 use crate::model::ids::record_id;
 use crate::model::refused::Refused;
@@ -35,8 +35,7 @@ impl Owner {
     }
 }
 
-/// The owner of a customer record. The ledger calls this on every change, so the rest of the body
-/// is not decoded.
+/// The owner of a customer record. The rest of the body is not decoded.
 pub(super) fn owner_of(order: &Order) -> Option<Owner> {
     codec::get_hot(order.body.get(..OWNER_BYTES)?).ok()?
 }
@@ -84,6 +83,12 @@ impl Others {
 }
 
 impl Body {
+    /// Whether it has no owner, and has counted no payment. A gateway looks for an owner before the first.
+    #[must_use]
+    pub fn may_lack_owner(&self) -> bool {
+        self.owner.is_none() && self.counters == Counters::default()
+    }
+
     /// Sets the owner. It cannot be changed later, because that would reset the used limits.
     pub(super) fn own(
         &mut self,
