@@ -12,6 +12,8 @@ pub enum TrialQuestion {
     Accounts { tenant: TenantId, group_by: Option<String>, first_row: u32 },
     /// A [`PostingPage`], strictly between two places.
     Postings { tenant: TenantId, after: Sequence, before: Sequence },
+    /// Like `Accounts`, by the metadata that they had at a time. From feature level 6 on.
+    AccountsAt { tenant: TenantId, group_by: String, first_row: u32, at: Time },
 }
 
 #[derive(Clone, Debug, Encode, Decode)]

@@ -25,6 +25,7 @@ use app::output::{Paint, Show};
 /// - score: Pay Score's weights, points and thresholds
 /// - bank_days: the banks' cut-off time and holidays
 /// - authorizations: daily limits for payments whose verification the tenant attests
+/// - limit_currencies: the conversion of these limits to other currencies
 /// - credit.NAME: the prices and rules of a credit product
 ///
 /// `paycore tables show NAME` prints a table with all its values.

@@ -5,7 +5,7 @@ mod bulk;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ledger::{Annotated, Annotation, ChildScan, ColdName, Parent, TenantId};
+use ledger::{Annotated, Annotation, ChildScan, ColdName, Parent, Sequence, TenantId};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -20,13 +20,27 @@ impl Replica {
     pub async fn annotations(
         &self,
         tenant: TenantId,
+        objects: BTreeSet<Annotated>,
+    ) -> Result<BTreeMap<Annotated, Annotation>, ReadError> {
+        self.annotations_before(tenant, objects, Sequence::MAX).await
+    }
+
+    /// [`Self::annotations`] as they were at an earlier place in the log.
+    ///
+    /// # Errors
+    /// As [`Self::annotations`].
+    pub async fn annotations_before(
+        &self,
+        tenant: TenantId,
         mut objects: BTreeSet<Annotated>,
+        before: Sequence,
     ) -> Result<BTreeMap<Annotated, Annotation>, ReadError> {
         objects.retain(self.may_be_annotated());
         if objects.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let scans: Vec<ChildScan> = objects.iter().map(|object| object.scan()).collect();
+        let scans: Vec<ChildScan> =
+            objects.iter().map(|object| ChildScan { before, ..object.scan() }).collect();
         let found = self.children(&scans).await?;
         let found = objects.into_iter().zip(found);
         let stored =

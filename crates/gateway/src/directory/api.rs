@@ -7,7 +7,7 @@ use std::time::Duration;
 use access::ApiKey;
 use access::keyring::{Rate, Scope};
 use ledger::directory::{CUT_OFF_DELAY_MS, Name, Record};
-use ledger::{Command, Feature, TenantId, Time};
+use ledger::{Command, Feature, Sequence, TenantId, Time};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -44,7 +44,14 @@ impl Api {
     ) -> Result<v1::Table, Status> {
         self.follower.look(deadline).await?;
         let now = self.now(deadline).await?;
-        wire::convert::table(&self.follower.known(), asked, now, self.tariff).map_err(refused)
+        let (directory, initial) =
+            (self.follower.known(), Name::Table(asked.name.clone(), Time(0)));
+        let mut since = None;
+        if asked.at_time.is_some() && directory.get(&initial).is_some() {
+            let published = self.reads.changes(&initial, Sequence::MAX, deadline).await?;
+            since = published.first().map(|it| it.sequence.at);
+        }
+        wire::convert::table(&directory, asked, now, since, self.tariff).map_err(refused)
     }
 
     /// Changes the directory, and refreshes this gateway's copy before it returns.

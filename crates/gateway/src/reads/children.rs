@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ledger::{Child, ChildScan, codec};
+use ledger::directory::Name;
+use ledger::{Child, ChildScan, Direction, Sequence, codec};
 use runtime::Instant;
 use tonic::Status;
 use wire::limits::CHILD_SCANS_MAX;
@@ -12,7 +13,23 @@ use wire::proto::cluster::read_request::Question;
 
 use super::{Ask, Reads, read};
 
+/// Changes of a directory record in one page: a year of daily closings.
+const CHANGES_MAX: u16 = 366;
+
 impl Reads {
+    /// A page of the [changes](Name::changes) of a directory record, newest first.
+    pub(crate) async fn changes(
+        &self,
+        name: &Name,
+        before: Sequence,
+        deadline: Instant,
+    ) -> Result<Vec<Child>, Status> {
+        let Some(parent) = name.changes() else { return Ok(Vec::new()) };
+        let scan =
+            ChildScan { before, ..ChildScan::new(parent, Direction::NewestFirst, CHANGES_MAX) };
+        Ok(self.children(self.router.shards().meta(), &[scan], deadline).await?.concat())
+    }
+
     /// The result of each scan, from the leader of a shard or of the meta group. The group does not
     /// check tenants: the caller must have put the tenant into each parent, or checked its owner.
     pub(crate) async fn children(

@@ -1,7 +1,8 @@
 //! The reads behind a trial balance.
 
 use bytes::Bytes;
-use ledger::codec;
+use ledger::directory::{Name, Record};
+use ledger::{Sequence, TenantId, Time, ValueDate, codec};
 use runtime::Instant;
 use tonic::Status;
 use wire::proto::cluster::read_reply::Answer;
@@ -11,6 +12,25 @@ use wire::trial_balance::TrialQuestion;
 use super::{Ask, Reads, read};
 
 impl Reads {
+    /// Since when a tenant's day has been closed. `None` if it is open, or no closing of it has a recorded time.
+    pub(crate) async fn closed_since(
+        &self,
+        tenant: TenantId,
+        day: ValueDate,
+        deadline: Instant,
+    ) -> Result<Option<Time>, Status> {
+        let (name, mut oldest) = (Name::ClosedThrough(tenant), None::<Sequence>);
+        loop {
+            let page = self.changes(&name, oldest.unwrap_or(Sequence::MAX), deadline).await?;
+            let closings = page.iter().take_while(|it| {
+                matches!(codec::get_cold(&it.value), Ok(Record::Date(through)) if through >= day)
+            });
+            let Some(closing) = closings.last() else { break };
+            oldest = Some(closing.sequence);
+        }
+        Ok(oldest.map(|it| it.at))
+    }
+
     /// The encoded answer of a shard's leader.
     pub(crate) async fn ask_trial(
         &self,

@@ -25,12 +25,18 @@ impl Reports for Api {
         let to = optional_date("to", &asked.to).map_err(refused)?;
         let group_by = metadata_key(&asked.group_by).map_err(refused)?;
 
+        let grouped_at = match group_by.and(to) {
+            Some(day) => Box::pin(self.reads.closed_since(tenant, day, deadline)).await?,
+            None => None,
+        };
+
         let _turn = self.reporter.take_turn(tenant, deadline).await?;
         let scan = Scan {
             reads: &self.reads,
             carried: &self.reporter.carried,
             tenant,
             group_by,
+            grouped_at,
             deadline,
         };
         let until_cut = cut_deadline(deadline);

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use ledger::codec::get_cold;
-use ledger::{Sequence, Shards, TenantId};
+use ledger::{Sequence, Shards, TenantId, Time};
 use runtime::{Instant, sleep};
 use tonic::Status;
 use wire::trial_balance::{AccountPage, PostingPage, TrialQuestion};
@@ -23,6 +23,8 @@ pub(crate) struct Scan<'a> {
     pub(crate) carried: &'a CarriedCache,
     pub(crate) tenant: TenantId,
     pub(crate) group_by: Option<&'a str>,
+    /// The time whose metadata counts, unless it is now.
+    pub(crate) grouped_at: Option<Time>,
     pub(crate) deadline: Instant,
 }
 
@@ -67,8 +69,13 @@ impl Scan<'_> {
     async fn read_accounts(&self, sheet: &mut Worksheet, shard: u16) -> Result<Sequence, Status> {
         let mut first_row = 0;
         loop {
-            let group_by = self.group_by.map(str::to_owned);
-            let question = TrialQuestion::Accounts { tenant: self.tenant, group_by, first_row };
+            let tenant = self.tenant;
+            let question = match (self.group_by.map(str::to_owned), self.grouped_at) {
+                (Some(group_by), Some(at)) => {
+                    TrialQuestion::AccountsAt { tenant, group_by, first_row, at }
+                }
+                (group_by, _) => TrialQuestion::Accounts { tenant, group_by, first_row },
+            };
             let answer = self.reads.ask_trial(shard, question, self.deadline).await?;
             let AccountPage { accounts, read_at, next_row } = read(get_cold(&answer).ok())?;
             for account in accounts {

@@ -74,6 +74,7 @@ impl Ledger {
         }
 
         self.open_census(name, record);
+        self.date_change(name, record);
         self.begin_envelope_move(name, record, self.now);
         self.write_record(name, self.alias_tombstone(name, record).as_ref().unwrap_or(record));
         if let Name::LendingCap(tenant, currency) = *name {

@@ -24,6 +24,7 @@
 mod aliases;
 mod billers;
 mod changes;
+mod dated;
 mod envelope_move;
 mod initial_tables;
 mod leaked_keys;

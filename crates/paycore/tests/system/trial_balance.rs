@@ -81,6 +81,15 @@ fn lines_follow_groups_tenants_orders_and_value_dates() {
     let undated = ["CNY wallet 2: 0 0 200 200", "CNY other_tenants 0: 0 200 0 -200"];
     assert_eq!(lines(&cluster, "--tenant 7"), undated);
 
+    // A closed day keeps its groups until it is reopened.
+    cluster.json("period --close-through 2027-03-01");
+    cluster.json("clock advance 1m");
+    cluster.json(&format!("account set-metadata {cash} --metadata gl=bank"));
+    assert_eq!(lines(&cluster, "--group-by gl --to 2027-03-01")[..4], first_day);
+    assert!(lines(&cluster, "--group-by gl --to 2027-03-02")[0].starts_with("CNY bank"));
+    cluster.json("period --close-through 2027-02-28 --reopen");
+    assert!(lines(&cluster, "--group-by gl --to 2027-03-01")[0].starts_with("CNY bank"));
+
     for (query, expected) in [
         ("to=2027-03-03", "2027-03-02 or earlier"),
         ("from=2027-03-02&to=2027-03-01", "2027-03-01 or earlier"),

@@ -25,7 +25,13 @@ pub(super) async fn answer(replica: &Replica, question: &[u8]) -> Result<Answer,
             codec::put_cold(&replica.with_ledger(|ledger| ledger.cut_place(cut)), &mut bytes);
         }
         TrialQuestion::Accounts { tenant, group_by, first_row } => {
-            let page = accounts(replica, tenant, group_by.as_deref(), first_row).await;
+            let page =
+                accounts(replica, tenant, group_by.as_deref(), first_row, Sequence::MAX).await;
+            codec::put_cold(&page.map_err(failure)?, &mut bytes);
+        }
+        TrialQuestion::AccountsAt { tenant, group_by, first_row, at } => {
+            let before = Sequence::start_of(at.plus_ms(1));
+            let page = accounts(replica, tenant, Some(&group_by), first_row, before).await;
             codec::put_cold(&page.map_err(failure)?, &mut bytes);
         }
         TrialQuestion::Postings { tenant, after, before } => {
@@ -41,13 +47,15 @@ async fn accounts(
     tenant: TenantId,
     group_by: Option<&str>,
     first_row: u32,
+    grouped_before: Sequence,
 ) -> Result<AccountPage, ReadError> {
     let (rows, read_at) = replica.with_ledger(|ledger| {
         let read_at = Sequence { at: ledger.now(), index: ledger.index(), number: u32::MAX };
         (ledger.tenant_accounts(tenant, first_row, ACCOUNTS_MAX), read_at)
     });
     let annotated = rows.iter().filter_map(|(_, it)| group_by.map(|_| Annotated::Account(it.id)));
-    let annotations = replica.annotations(tenant, annotated.collect()).await?;
+    let annotations =
+        replica.annotations_before(tenant, annotated.collect(), grouped_before).await?;
     let group_of = |id| annotations.get(&Annotated::Account(id))?.get(group_by?).map(str::to_owned);
     let accounts = rows.iter().map(|(_, account)| AccountRow {
         id: account.id,

@@ -254,7 +254,8 @@ pub fn read_bound(at: &Timestamp) -> Option<Time> {
     Some(read_time(at)?.plus_ms((at.nanos % 1_000_000 != 0).into()))
 }
 
-/// The table in force at a time: the published version, or else the built-in one.
+/// The table in force at a time: the published version, or else the built-in one. `initial_since` is when its initial
+/// version was published. A read at the epoch itself gets that version, because a publication is based on such a read.
 ///
 /// # Errors
 /// [`Refusal::InvalidField`] if the name or the time is invalid, and [`Refusal::TableNotFound`] if
@@ -263,6 +264,7 @@ pub fn table(
     directory: &Directory,
     asked: &v1::GetTableRequest,
     now: Time,
+    initial_since: Option<Time>,
     tariff: ChargeTariff,
 ) -> Result<v1::Table, Refusal> {
     let mut fields = Fields::of(OPERATOR);
@@ -272,8 +274,9 @@ pub fn table(
         None => Some(now),
     };
     let (name, at) = fields.done(name.zip(at))?;
+    let is_too_early = at > Time(0) && initial_since.is_some_and(|since| at < since);
+    let published = directory.table_at(&name, at).filter(|_| !is_too_early);
     // The products ignore a table that they cannot parse.
-    let published = directory.table_at(&name, at);
     let published = published.filter(|(_, _, content)| tables::check(&name, content).is_ok());
     let content = published.map(|(_, _, content)| content);
     let applied = tables::applied(&name, content, at, tariff.fee, tariff.share_cap);

@@ -17,6 +17,10 @@ fn credentials_keep_their_promises() {
     let quota = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/cards-quota.json");
     let publish = "tables publish cards --effective 1970-01-01T00:00:00Z";
     site.cluster.json(&format!("{publish} --file {quota} --api-key {}", site.keys[0]));
+    for (flags, is_built_in) in [("", false), ("--at 2020-01-01T00:00:00Z", true)] {
+        let show = format!("tables show cards {flags} --api-key {}", site.keys[0]);
+        assert_eq!(site.cluster.json(&show)["is_built_in"], is_built_in, "{flags}");
+    }
     let (table, mut shared) = (table("lifecycle.txt"), site.script(1));
     shared.set("$other_tenant", &site.keys[2]);
     shared.run(&table, "once").unwrap();
