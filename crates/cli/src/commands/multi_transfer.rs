@@ -38,7 +38,7 @@ pub struct Args {
     /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// Debited account that the idempotency key belongs to [default: that of the first leg]
+    /// Debited account under which to look the key up. A retry pays once with any of them [default: that of the first leg]
     #[arg(long, value_name = "ACCOUNT")]
     initiator: Option<String>,
     #[command(flatten)]

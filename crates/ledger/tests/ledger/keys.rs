@@ -1,9 +1,9 @@
 //! Keys whose time is in the future, keys that a call may use in two scopes, and the marks of denials.
 
-use ledger::feature::{LEVEL_4, LEVEL_MAX};
+use ledger::feature::{LEVEL_4, LEVEL_5, LEVEL_MAX};
 use ledger::{
-    AccountKind, Amount, Command, CredentialKind, Currency, KEY_SKEW_MS, Key, Rejection, Request,
-    Time, made_at,
+    AccountKind, Amount, Command, CredentialKind, Currency, KEY_SKEW_MS, Key, Leg, Rejection,
+    Request, Time, made_at,
 };
 
 use crate::world::{World, account, request};
@@ -59,6 +59,26 @@ fn an_early_key_pays_once_before_and_after_its_time() {
     let neighbour = start.plus_ms(HOUR_MS + 1);
     assert_eq!(send(&mut world, pay_at(neighbour, 1)), Ok(false), "a fresh key of the same minute");
     assert_eq!(send(&mut world, pay_at(neighbour, 1)), Ok(true));
+}
+
+#[test]
+fn a_multi_leg_transfer_pays_once_under_any_of_its_payers() {
+    let payers = [account(0), ledger::AccountId::in_slot(9 << 64, account(0).slot())];
+    let (currency, amount) = (Currency::CNY, Amount::from_minor(5).unwrap());
+    let legs = |payers: [_; 2]| {
+        let legs = payers.map(|debit| Leg { debit, credit: account(2), amount }).into();
+        request(7, Command::MultiTransfer { initiator: payers[0], currency, legs })
+    };
+    for (level, retried) in [(LEVEL_5, Ok(false)), (LEVEL_MAX, Err(Rejection::KeyReused))] {
+        let mut world = at_level(level);
+        let (account, kind, opening) =
+            (payers[1], AccountKind::Wallet, Amount::from_minor(100).ok());
+        send(&mut world, request(1, Command::Open { account, currency, kind, opening })).unwrap();
+        assert_eq!(send(&mut world, legs(payers)), Ok(false));
+        world.checkpoint();
+        assert_eq!(send(&mut world, legs([payers[1], payers[0]])), retried);
+        assert_eq!(send(&mut world, legs(payers)), Ok(true));
+    }
 }
 
 #[test]
