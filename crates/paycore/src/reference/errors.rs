@@ -26,8 +26,9 @@ pub(super) fn page() -> Page {
 const fn introduction(kind: Kind) -> &'static str {
     match kind {
         Kind::Rejection => {
-            "## Rejections\n\nThe ledger rejected the request. The outcome is final: \
-             the same idempotency key returns it again."
+            "## Rejections\n\nThe request was rejected, and moved no money. Unless its row says that the key \
+             stays free, the outcome is final: the same idempotency key returns it again. \
+             `KEY_REUSED` and `KEY_TOO_OLD` are about another request with that key, which may have moved money."
         }
         Kind::PartlyPaid => {
             "## Partly paid\n\nSome legs of a multi-leg transfer are paid. The outcome is final."
