@@ -54,23 +54,24 @@ export const openAccount = () =>
 export const freeze = ({ name }: Account) =>
   action({
     title: t('Freeze the account', '冻结账户'),
-    hint: t('This replaces an earlier freeze by the same authority.', '将替换同一冻结方此前的冻结。'),
+    hint: t('Each risk or judicial freeze stands until it is lifted itself.', '每项风控或司法冻结均须单独解除。'),
     isPrivileged: true,
     fields: {
       scope: { label: t('Scope', '范围'), choices: [['debit', t('Debits only', '仅支出')], ['all', t('Debits and credits', '收支全部')]] },
       authority: { label: t('Authority', '冻结方'), choices: choicesOf(session.isOperator ? ['user', 'risk', 'judicial'] : ['user', 'risk']) },
+      reference: { label: t('Court order or risk case', '文书号或案件号'), isOptional: true },
     },
     command: (values, key) => paycore('account freeze', [aliases.of(name)], values, key),
     run: (values, key) => post(`${name}:freeze`, values, key),
   });
 
-export const unfreeze = ({ name }: Account, { authority }: Freeze) =>
+export const unfreeze = ({ name }: Account, { authority, reference }: Freeze & { reference?: string }) =>
   action({
     title: t('Lift the freeze', '解除冻结'),
     isPrivileged: true,
     fields: {},
-    command: (_, key) => paycore('account unfreeze', [aliases.of(name)], { authority }, key),
-    run: (_, key) => post(`${name}:unfreeze`, { authority }, key),
+    command: (_, key) => paycore('account unfreeze', [aliases.of(name)], { authority, reference }, key),
+    run: (_, key) => post(`${name}:unfreeze`, { authority, reference }, key),
   });
 
 export function transfer(payer?: Account) {

@@ -57,6 +57,7 @@ export interface Card { name: string; bank: string; brand: string; last_four: st
 export interface Customer { cards: Card[]; class: number; is_name_checked: boolean; is_face_checked: boolean; birth_date?: string }
 export interface DeviceKey { name: string; public_key: string; label?: string; credential_id?: string; create_time: string }
 export interface Security {
+  freeze_orders?: (Freeze & { reference: string })[];
   password: { is_set: boolean; attempts_left: number; unlock_time?: string }; protection: { is_protected: boolean; device_keys?: DeviceKey[]; enabled_methods?: string[] };
   cards: Card[]; risk_decisions: { verdict: string; decide_time: string }[];
   service_authorizations?: { service: string; day_max?: Money; expire_time?: string }[]; has_more_service_authorizations?: boolean;

@@ -68,6 +68,8 @@ export const ERRORS: Record<string, string> = {
   TOO_MANY_SERVICE_ORDERS: '用户在该服务下已有 64 笔未完成订单。',
   PAYMENT_IN_PROGRESS: '付款方的银行卡正在支付该订单，请等待银行结果。',
   CORRECTION_REPEATED: '该额度 24 小时内已有相同金额的减免，请先查看处理记录。',
+  SEVERAL_FREEZES: '该冻结方有多项冻结，请指明要解除的一项。',
+  TOO_MANY_FREEZES: '该冻结方的冻结已达 32 项。',
   DISPUTE_OPEN: '该额度有未决争议，请先处理争议。',
   ROTATION_IN_PROGRESS: '24 小时内已轮换过密钥，接收方可能仍在使用旧密钥。',
   HEADER_OMITTED: '更换地址时须重新提供请求头，或将其移除。',

@@ -91,6 +91,7 @@ pub use accounts::buckets::{Buckets, Unsettled};
 pub use accounts::closing::Closing;
 #[cfg(next_level)]
 pub use accounts::extend::HOLD_TIMEOUT_MS_MAX;
+pub use accounts::freeze_orders::{FREEZE_REFERENCE_BYTES_MAX, FreezeOrder};
 pub use accounts::funding::{Funding, collected_income, credit_net};
 pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use accounts::owner::OwnerRecord;
@@ -124,7 +125,7 @@ pub use model::day_offset::{DayOffset, DayOffsetError};
 pub use model::event::{
     Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX,
 };
-pub use model::freeze::{Authority, FreezeScope};
+pub use model::freeze::{Authority, FreezeScope, Placer};
 pub use model::groups::GroupId;
 pub use model::id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
 pub use model::key::{KEY_SKEW_MS, Key, Operation, RETENTION_MS, ScopedKey};

@@ -193,6 +193,18 @@ impl Request {
         self
     }
 
+    /// Names the court order or risk case that a freeze places, or an unfreeze lifts. Has no effect on other requests.
+    #[must_use]
+    pub fn with_freeze_reference(mut self, reference: impl Into<String>) -> Self {
+        if let Command::FreezeAccount(v1::FreezeAccountRequest { reference: field, .. })
+        | Command::UnfreezeAccount(v1::UnfreezeAccountRequest { reference: field, .. }) =
+            self.command_mut()
+        {
+            *field = reference.into();
+        }
+        self
+    }
+
     /// Sets a new account's opening balance, in its currency. Has no effect on other requests.
     #[must_use]
     pub fn with_opening(mut self, amount: Amount) -> Self {

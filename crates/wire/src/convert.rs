@@ -139,7 +139,7 @@ pub use repayments::{
 };
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
-pub use security::{password_status, risk_decision};
+pub use security::{freeze_order, password_status, risk_decision};
 pub use service_orders::{
     KnownService, authorize_service, funding_order, new_service_order, request_return,
     service_authorization, service_order, service_order_by_number, service_order_id,

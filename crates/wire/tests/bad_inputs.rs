@@ -83,6 +83,7 @@ fn asked() -> Vec<Command> {
             idempotency_key,
             name: debit_account,
             authority: v1::Authority::Risk.into(),
+            reference: String::new(),
         }),
     ]
     .into_iter()

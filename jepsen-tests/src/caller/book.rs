@@ -122,6 +122,7 @@ impl Book {
             Call::Void { hold, .. } => Request::void_hold(self.hold(hold)?),
             Call::Freeze { account, .. } => {
                 Request::freeze_account(self.account(account)?, FreezeScope::All, Authority::Risk)
+                    .with_freeze_reference("jepsen")
             }
             Call::Unfreeze { account, .. } => {
                 Request::unfreeze_account(self.account(account)?, Authority::Risk)

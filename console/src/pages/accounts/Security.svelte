@@ -17,6 +17,14 @@
   let { account }: { account: Account } = $props();
   const security = query<Security>(() => `${account.name}/security`);
 
+  /** The orders, and the freezes that have none, such as the owner's. */
+  function freezesOf(orders: NonNullable<Security['freeze_orders']>) {
+    return account.freezes.flatMap((held) => {
+      const own = orders.filter((order) => order.authority === held.authority);
+      return own.length > 0 ? own : [{ ...held, reference: '' }];
+    });
+  }
+
   function passwordText({ is_set, attempts_left, unlock_time }: Security['password']) {
     if (unlock_time) return t(`Locked until ${time(unlock_time)}`, `锁定至 ${time(unlock_time)}`);
     return is_set ? t(`Set, ${attempts_left} attempts left`, `已设置，还可尝试 ${attempts_left} 次`) : t('Not set', '未设置');
@@ -26,13 +34,13 @@
 <Panel title={t('Security', '安全状态')}>
   {#snippet tools()}<Act action={freeze(account)} text={t('Freeze', '冻结')} />{/snippet}
   <Loaded query={security}>
-    {#snippet children({ password, protection, cards, risk_decisions: [decision], service_authorizations = [], has_more_service_authorizations, credit_autopays = [] })}
+    {#snippet children({ password, protection, cards, risk_decisions: [decision], service_authorizations = [], has_more_service_authorizations, credit_autopays = [], freeze_orders = [] })}
       <dl class="facts">
         <dt>{t('State', '状态')}</dt>
         <dd class="stack tight">
-          {#each account.freezes as held (held.authority)}
+          {#each freezesOf(freeze_orders) as held (`${held.authority} ${held.reference}`)}
             <div class="row">
-              <Badge value="frozen" />{label(held.authority)} · {label(held.scope)}
+              <Badge value="frozen" />{label(held.authority)} · {label(held.scope)}{held.reference && ` · ${held.reference}`}
               <Act action={unfreeze(account, held)} />
             </div>
           {:else}

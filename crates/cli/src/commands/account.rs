@@ -55,7 +55,7 @@ struct Open {
     /// prefix works only on this machine
     #[arg(long, value_name = "NAME")]
     alias: Option<String>,
-    /// Owner's identifier. An owner's accounts share a shard, so transfers between them are fastest
+    /// Owner's identifier. An owner's accounts share their limits, are one person to credit, and are on one shard
     #[arg(long, value_name = "TEXT", conflicts_with = "id")]
     owner: Option<String>,
     /// Spread a large merchant's charges over N buckets, ideally one per shard. An account with several buckets cannot
@@ -71,8 +71,7 @@ struct Open {
     /// Account id [default: derived from the idempotency key]
     #[arg(long, value_name = "ID", value_parser = read_id)]
     id: Option<AccountId>,
-    /// Identity class, 1 to 3, which sets the payment limits (see `paycore customer identity`). Accounts opened with a
-    /// class and the same --owner share their limits [default: 1]
+    /// Identity class, 1 to 3, which sets the payment limits (see `paycore customer identity`) [default: 1]
     #[arg(long, value_name = "CLASS", value_parser = clap::value_parser!(u8).range(1..=3))]
     class: Option<u8>,
     /// The customer's name was verified against an identity register (required for classes 2 and 3)
@@ -146,11 +145,14 @@ struct Freeze {
     /// Authority that orders the freeze
     #[arg(long, value_enum)]
     authority: By,
+    /// Court order or risk case. Naming one again changes its scope [default: a new one, such as unnamed-1]
+    #[arg(long, value_name = "TEXT")]
+    reference: Option<String>,
     #[command(flatten)]
     key: KeyArg,
 }
 
-/// Lift one authority's freeze
+/// Lift one freeze
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore account unfreeze acc_lin --authority risk")]
 struct Unfreeze {
@@ -160,6 +162,9 @@ struct Unfreeze {
     /// Authority whose freeze is lifted
     #[arg(long, value_enum)]
     authority: By,
+    /// Freeze to lift, as `paycore wallet security` lists it. Required while the authority has several
+    #[arg(long, value_name = "TEXT")]
+    reference: Option<String>,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -208,16 +213,18 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Show(args) => show(args, &context),
         Command::SetMetadata(args) => set_metadata(args, &context),
         Command::Limit(args) => set_limit(args, &context),
-        Command::Freeze(Freeze { account, scope, authority, key, .. }) => {
+        Command::Freeze(Freeze { account, scope, authority, reference, key }) => {
             let request = Request::freeze_account(
                 context.account(account)?,
                 (*scope).into(),
                 (*authority).into(),
             );
+            let request = request.with_freeze_reference(reference.as_deref().unwrap_or_default());
             change("frozen", request, key, &context)
         }
-        Command::Unfreeze(Unfreeze { account, authority, key, .. }) => {
+        Command::Unfreeze(Unfreeze { account, authority, reference, key }) => {
             let request = Request::unfreeze_account(context.account(account)?, (*authority).into());
+            let request = request.with_freeze_reference(reference.as_deref().unwrap_or_default());
             change("unfrozen", request, key, &context)
         }
         Command::Close(Close { account, key, .. }) => {

@@ -133,6 +133,7 @@ fn a_reader_moves_nothing_and_only_the_operator_gives_opening_balances() {
         idempotency_key: "k".into(),
         name: "accounts/acc_01900000000070008000000000000abc".into(),
         authority: authority.into(),
+        reference: String::new(),
     };
     assert!(grant("shop").read(&freeze(v1::Authority::Risk)).is_ok());
     let courts = Err(Refusal::PermissionDenied(Forbidden::JudicialFreeze));

@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 
-use ledger::{Account, AccountId, ChildScan, Direction, Rejection, RiskRecord};
+use ledger::{Account, AccountId, ChildScan, Direction, FreezeOrder, Rejection, RiskRecord};
 use products::customer::Body;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
@@ -90,6 +90,22 @@ impl Api {
         Ok(lines.into_iter().map(status).collect())
     }
 
+    async fn freeze_orders(
+        &self,
+        grant: &Grant,
+        account: &Account,
+        deadline: Instant,
+    ) -> Result<Vec<v1::FreezeOrder>, Status> {
+        if !account.freezes.stops_debit() || grant.sender().credential.is_some() {
+            return Ok(Vec::new());
+        }
+        let scan = ChildScan::newest(FreezeOrder::parent(account.tenant, account.id));
+        let shard = self.router.shards().shard(account.id.slot());
+        let newest = self.reads.children(shard, &[scan], deadline).await?.concat();
+        let orders = FreezeOrder::standing(account, newest.first().map(|it| &*it.value));
+        Ok(orders.into_iter().map(convert::freeze_order).collect())
+    }
+
     async fn risk_decisions(
         &self,
         account: &Account,
@@ -144,6 +160,7 @@ impl Security for Api {
             account: name,
             currency_code: account.currency.code().to_owned(),
             freezes,
+            freeze_orders: self.freeze_orders(&grant, &account, deadline).await?,
             password: Some(convert::password_status(body.password, now)),
             protection: Some(convert::protection(&account, record, &directory, now)),
             cards,

@@ -4,7 +4,7 @@ use std::iter::once;
 use std::sync::Arc;
 
 use group_commit::Priority;
-use ledger::{Answer, Command};
+use ledger::{Answer, Command, Feature};
 use tokio::sync::oneshot;
 use tonic::Status;
 use wire::Failure;
@@ -183,7 +183,7 @@ impl Writer {
             Command::Act { order, .. } => Some(*order),
             _ => None,
         };
-        let needs_read = intent.unresolved_reversal().is_some();
+        let needs_read = intent.unresolved_reversal().is_some() || names_freeze(&intent);
         let mut requests = [self.with_tags(Ok(intent))];
         if needs_read || self.needs_preparing(&caller, form) {
             // Boxed, so that other calls do not carry its state.
@@ -226,6 +226,12 @@ impl Writer {
             self.resolve_transactions(transactions, requests, deadline).await;
         }
         self.reads.resolve_reversals(requests, deadline).await;
+        if requests.iter().flatten().any(names_freeze)
+            && let Err(why) = Box::pin(self.reads.require(Feature::FreezeOrders, deadline)).await
+        {
+            let named = requests.iter_mut().filter(|it| it.as_ref().is_ok_and(names_freeze));
+            named.for_each(|it| *it = Err(Halt::unread(&why)));
+        }
         if caller.names_moved_alias() {
             Box::pin(self.check_former_accounts(requests, caller)).await;
         }
@@ -267,4 +273,10 @@ impl Writer {
             Box::pin(self.use_spare_keys(finished)).await;
         }
     }
+}
+
+/// Whether a request has a freeze's reference, which needs its feature level.
+#[inline]
+fn names_freeze(intent: &Intent) -> bool {
+    intent.request.command.freeze_reference().is_some()
 }

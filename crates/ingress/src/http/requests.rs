@@ -157,7 +157,7 @@ impl Wanted for OpenAccount {
     }
 }
 
-/// Freezes an account for an authority. Freezing again replaces that authority's freeze.
+/// Freezes an account for an authority. Each risk or judicial freeze stands until it is lifted itself.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct FreezeAccount {
@@ -165,6 +165,9 @@ pub(super) struct FreezeAccount {
     scope: Scope,
     /// The authority that orders the freeze.
     authority: Power,
+    /// The court order or risk case, at most 64 bytes. Defaults to a new one, such as `unnamed-1`.
+    #[serde(default)]
+    reference: String,
 }
 
 impl Wanted for FreezeAccount {
@@ -181,6 +184,7 @@ impl Wanted for FreezeAccount {
             name,
             scope: scope.into(),
             authority: authority.into(),
+            reference: self.reference,
         }
     }
 }
@@ -191,6 +195,9 @@ impl Wanted for FreezeAccount {
 pub(super) struct UnfreezeAccount {
     /// The authority whose freeze is lifted.
     authority: Power,
+    /// The freeze to lift. Required while the authority has several.
+    #[serde(default)]
+    reference: String,
 }
 
 impl Wanted for UnfreezeAccount {
@@ -198,7 +205,12 @@ impl Wanted for UnfreezeAccount {
 
     fn message(self, key: String, name: String) -> Self::Message {
         let authority = self.authority.authority().into();
-        v1::UnfreezeAccountRequest { idempotency_key: key, name, authority }
+        v1::UnfreezeAccountRequest {
+            idempotency_key: key,
+            name,
+            authority,
+            reference: self.reference,
+        }
     }
 }
 

@@ -118,12 +118,23 @@ fn close(key: &str, name: &str) -> Command {
 
 fn freeze(key: &str, name: &str, scope: i32, authority: i32) -> Command {
     let (idempotency_key, name) = (key.to_owned(), name.to_owned());
-    Command::FreezeAccount(v1::FreezeAccountRequest { idempotency_key, name, scope, authority })
+    Command::FreezeAccount(v1::FreezeAccountRequest {
+        idempotency_key,
+        name,
+        scope,
+        authority,
+        reference: String::new(),
+    })
 }
 
 fn unfreeze(key: &str, name: &str, authority: i32) -> Command {
     let (idempotency_key, name) = (key.to_owned(), name.to_owned());
-    Command::UnfreezeAccount(v1::UnfreezeAccountRequest { idempotency_key, name, authority })
+    Command::UnfreezeAccount(v1::UnfreezeAccountRequest {
+        idempotency_key,
+        name,
+        authority,
+        reference: String::new(),
+    })
 }
 
 fn reverse(key: &str, name: &str, credit_account: &str) -> Command {

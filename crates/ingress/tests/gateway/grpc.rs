@@ -87,6 +87,7 @@ async fn every_kind_of_request_reaches_the_ledger() {
         name: lin.clone(),
         scope: v1::FreezeScope::Debit.into(),
         authority: v1::Authority::Risk.into(),
+        reference: String::new(),
     };
     client.freeze_account(freeze).await.unwrap();
     let frozen = client.transfer(transfer("t2", &lin, &wang, 1)).await.unwrap_err();
@@ -95,6 +96,7 @@ async fn every_kind_of_request_reaches_the_ledger() {
         idempotency_key: "u1".into(),
         name: lin.clone(),
         authority: v1::Authority::Risk.into(),
+        reference: String::new(),
     };
     client.unfreeze_account(unfreeze).await.unwrap();
     let close = v1::CloseAccountRequest { idempotency_key: "c1".into(), name: lin.clone() };

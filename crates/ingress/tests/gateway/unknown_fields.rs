@@ -235,6 +235,7 @@ async fn a_customer_session_is_refused_too() {
         name: account,
         scope: v1::FreezeScope::All.into(),
         authority: v1::Authority::User.into(),
+        reference: String::new(),
     };
     let newer = authorized(&bearer, with(&freeze, &new_field()).into());
     let refusal = call(&cluster, v1::FreezeAccountRequest::PATH, newer).await.unwrap_err();

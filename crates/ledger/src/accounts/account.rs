@@ -17,7 +17,7 @@ use crate::accounts::payment_meter::MeterReading;
 use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
 use crate::model::extended::extended;
-use crate::model::freeze::{Authority, FreezeScope};
+use crate::model::freeze::{Authority, FreezeScope, Placer};
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::plant::Plant;
 use crate::protocol::rejection::Rejection;
@@ -67,6 +67,14 @@ impl Freezes {
             Authority::Judicial => self.judicial = scope,
         }
         self
+    }
+
+    pub(crate) fn placed_by(self, placer: Placer) -> Option<FreezeScope> {
+        match placer {
+            Placer::Tenant => self.risk,
+            Placer::Operator => self.imposed?.operator,
+            Placer::Court => self.judicial,
+        }
     }
 
     /// Sets or lifts the risk freeze as the operator, which also removes the tenant's risk freeze.

@@ -5,12 +5,13 @@ use strum::IntoEnumIterator as _;
 use crate::accounts::account::Account;
 use crate::accounts::buckets::Buckets;
 use crate::feature::Feature;
+use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
 use crate::model::blockers::{Blocker, Blockers};
-use crate::model::freeze::{Authority, FreezeScope};
+use crate::model::freeze::{Authority, FreezeScope, Placer};
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::posting::JournalKind;
 use crate::plant::Plant;
@@ -72,59 +73,72 @@ impl Ledger {
         id: AccountId,
         authority: Authority,
         scope: FreezeScope,
+        fetched: &Fetched,
     ) -> Result<(), Rejection> {
         let account = self.freezable(request.tenant, id)?;
         let before = account.freezes.of(authority);
-        let is_narrowed = before == Some(FreezeScope::All) && scope != FreezeScope::All;
-        if is_narrowed && authority == Authority::Judicial && self.has(Feature::WidestCourtOrders) {
+        let is_recorded = self.credential_of(&request.command).is_some() && before != Some(scope);
+        if is_recorded && before == Some(FreezeScope::All) {
             return Err(Rejection::AccountFrozen);
         }
-        if self.credential_of(&request.command).is_some() && before != Some(scope) {
-            if before == Some(FreezeScope::All) {
-                return Err(Rejection::AccountFrozen);
-            }
+        let after = self.frozen(request, &account, authority, Some(scope), fetched)?;
+
+        if is_recorded {
             self.audit_freeze(request, id, authority, scope);
         }
-
-        self.write_freezes(&account, account.after_freeze(authority, Some(scope)));
+        self.write_freezes(&account, after);
         Ok(())
     }
 
     pub(crate) fn unfreeze_account(
         &mut self,
-        tenant: TenantId,
+        request: &Request,
         id: AccountId,
         authority: Authority,
+        fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        let account = self.freezable(tenant, id)?;
+        let account = self.freezable(request.tenant, id)?;
         account.freezes.of(authority).ok_or(Rejection::NotFrozen)?;
         if authority == Authority::Risk && account.freezes.has_operator_risk() {
             return Err(Rejection::AccountFrozen);
         }
+        let after = self.frozen(request, &account, authority, None, fetched)?;
 
-        self.write_freezes(&account, account.after_freeze(authority, None));
+        self.write_freezes(&account, after);
         Ok(())
     }
 
     /// Sets or lifts a risk freeze as the operator. Level 1 does not record who placed it.
     pub(crate) fn operator_freeze(
         &mut self,
-        tenant: TenantId,
+        request: &Request,
         id: AccountId,
         scope: Option<FreezeScope>,
+        fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        let account = self.freezable(tenant, id)?;
+        let account = self.freezable(request.tenant, id)?;
         scope
             .or(account.freezes.with_closing(false).of(Authority::Risk))
             .ok_or(Rejection::NotFrozen)?;
+        let after = self.ordered_freeze(request, &account, Placer::Operator, scope, fetched)?;
 
-        let after = if self.has(Feature::OperatorFreezes) {
-            account.after_operator_freeze(scope)
-        } else {
-            account.after_freeze(Authority::Risk, scope)
-        };
         self.write_freezes(&account, after);
         Ok(())
+    }
+
+    /// The owner has one freeze, and every other authority has [orders](crate::FreezeOrder).
+    fn frozen(
+        &mut self,
+        request: &Request,
+        account: &Account,
+        authority: Authority,
+        scope: Option<FreezeScope>,
+        fetched: &Fetched,
+    ) -> Result<Account, Rejection> {
+        match Placer::of(authority) {
+            Some(placer) => self.ordered_freeze(request, account, placer, scope, fetched),
+            None => Ok(account.after_freeze(authority, scope)),
+        }
     }
 
     fn write_freezes(&mut self, before: &Account, after: Account) {

@@ -14,6 +14,7 @@ pub(crate) mod closing;
 mod expiry;
 #[cfg(next_level)]
 pub(crate) mod extend;
+pub(crate) mod freeze_orders;
 pub(crate) mod funding;
 pub(crate) mod hold;
 mod hold_commands;

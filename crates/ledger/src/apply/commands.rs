@@ -1,7 +1,6 @@
 //! Runs the rule of a command. Each rule checks everything, and then changes everything.
 
 use crate::accounts::account::Account;
-use crate::accounts::protection::Approval;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -82,13 +81,13 @@ impl Ledger {
                 self.record_owner(request, *account, *currency);
             }
             Command::Freeze { account, scope, authority } => {
-                self.freeze_account(request, *account, *authority, *scope)?;
+                self.freeze_account(request, *account, *authority, *scope, fetched)?;
             }
             Command::Unfreeze { account, authority } => {
-                self.unfreeze_account(*tenant, *account, *authority)?;
+                self.unfreeze_account(request, *account, *authority, fetched)?;
             }
             Command::OperatorFreeze { account, scope } => {
-                self.operator_freeze(*tenant, *account, *scope)?;
+                self.operator_freeze(request, *account, *scope, fetched)?;
             }
             Command::Close { account } => self.close(*tenant, *account)?,
             Command::SetLimit { account, limit } => {
@@ -98,9 +97,11 @@ impl Ledger {
             Command::SetMetadata { .. } => self.set_metadata(position, request, fetched)?,
             Command::Transfer { debit, credit, amount, currency } => {
                 let leg = Leg { debit: *debit, credit: *credit, amount: *amount };
-                return self.transfer(position, *tenant, None, Approval::Needed, *currency, leg);
+                let approval = self.approval_of_transfer(*tenant, &leg);
+                return self.transfer(position, *tenant, None, approval, *currency, leg);
             }
             Command::MultiTransfer { initiator, currency, legs } => {
+                self.check_other_payers(request, legs, fetched)?;
                 return self.multi_transfer(position, *tenant, *initiator, *currency, legs);
             }
             Command::Hold { .. } => self.place_hold(*tenant, command, fetched)?,

@@ -1,10 +1,12 @@
 //! Names the records that a batch needs from the volumes, because apply itself does no IO (A1).
 
+use crate::accounts::freeze_orders::FreezeOrder;
+use crate::accounts::transfer::keys_of_other_payers;
 use crate::history::cold::ColdName;
 use crate::ledger::Ledger;
 use crate::model::key::{Operation, ScopedKey};
 use crate::orders::product::Input;
-use crate::protocol::batch::{Batch, Command};
+use crate::protocol::batch::{Batch, Command, Request};
 
 impl Ledger {
     /// Calls `ask` for every record that the batch needs and that is not in memory. The caller
@@ -29,68 +31,82 @@ impl Ledger {
             self.missing_nodes(&mut ask);
         }
         for request in batch.requests() {
-            self.missing_outcome(request.scoped_key(), &may_be_cold, &mut ask);
-            if let Some(other) = self.other_key(request) {
-                self.missing_outcome(other, &may_be_cold, &mut ask);
+            self.missing_for_request(request, &may_be_cold, &mut ask);
+        }
+    }
+
+    #[inline]
+    fn missing_for_request(
+        &self,
+        request: &Request,
+        may_be_cold: impl Fn(&ScopedKey) -> bool,
+        mut ask: impl FnMut(ColdName),
+    ) {
+        self.missing_outcome(request.scoped_key(), &may_be_cold, &mut ask);
+        if let Some(other) = self.other_key(request) {
+            self.missing_outcome(other, &may_be_cold, &mut ask);
+        }
+        if let Some(creation) = request.creation() {
+            self.missing_for_creation(creation, request, &may_be_cold, &mut ask);
+        }
+        self.missing_annotation(&request.command, &mut ask);
+        match request.command.bare() {
+            Command::Hold { hold, .. } | Command::Post { hold, .. } | Command::Void { hold } => {
+                if self.hold(hold).is_none() {
+                    ask(ColdName::Hold(*hold));
+                }
             }
-            if let Some(creation) = request.creation() {
-                self.missing_for_creation(creation, request, &may_be_cold, &mut ask);
+            #[cfg(next_level)]
+            Command::Extend { hold, .. } => {
+                if self.hold(hold).is_none() {
+                    ask(ColdName::Hold(*hold));
+                }
             }
-            self.missing_annotation(&request.command, &mut ask);
-            match request.command.bare() {
-                Command::Hold { hold, .. }
-                | Command::Post { hold, .. }
-                | Command::Void { hold } => {
-                    if self.hold(hold).is_none() {
-                        ask(ColdName::Hold(*hold));
-                    }
-                }
-                #[cfg(next_level)]
-                Command::Extend { hold, .. } => {
-                    if self.hold(hold).is_none() {
-                        ask(ColdName::Hold(*hold));
-                    }
-                }
-                Command::Make { order, terms, .. } => {
-                    self.missing_order(*order, Input::Terms(terms), &mut ask);
-                }
-                Command::Act { order, action } => {
-                    self.missing_order(*order, Input::Action(action), &mut ask);
-                }
-                Command::Direct { name, .. } => {
-                    Self::missing_creation(name).into_iter().for_each(&mut ask);
-                }
-                Command::Reverse { credit, transfer } => {
-                    self.missing_transfer(*credit, *transfer, &mut ask);
-                    self.missing_value_date(*transfer, &mut ask);
-                    self.missing_range(&mut ask);
-                }
-                Command::Audit { .. } => self.missing_range(&mut ask),
-                Command::Transaction { action, .. } => {
-                    self.missing_for_transaction(action, &mut ask);
-                }
-                Command::Open { .. }
-                | Command::Freeze { .. }
-                | Command::Unfreeze { .. }
-                | Command::OperatorFreeze { .. }
-                | Command::Close { .. }
-                | Command::Transfer { .. }
-                | Command::MultiTransfer { .. }
-                | Command::ForgetKeys { .. }
-                | Command::Deliver { .. }
-                | Command::Cut { .. }
-                | Command::Backfill { .. }
-                | Command::Report { .. }
-                | Command::WholeCut { .. }
-                | Command::StateCut { .. }
-                | Command::Deny { .. }
-                | Command::Allow(_)
-                | Command::Attached(_)
-                | Command::SetMetadata { .. }
-                | Command::SetLimit { .. }
-                | Command::PayIncome { .. }
-                | Command::Defer(_) => {}
+            Command::Make { order, terms, .. } => {
+                self.missing_order(*order, Input::Terms(terms), &mut ask);
             }
+            Command::Act { order, action } => {
+                self.missing_order(*order, Input::Action(action), &mut ask);
+            }
+            Command::Direct { name, .. } => {
+                Self::missing_creation(name).into_iter().for_each(&mut ask);
+            }
+            Command::Reverse { credit, transfer } => {
+                self.missing_transfer(*credit, *transfer, &mut ask);
+                self.missing_value_date(*transfer, &mut ask);
+                self.missing_range(&mut ask);
+            }
+            Command::Audit { .. } => self.missing_range(&mut ask),
+            Command::Transaction { action, .. } => {
+                self.missing_for_transaction(action, &mut ask);
+            }
+            Command::Freeze { account, .. }
+            | Command::Unfreeze { account, .. }
+            | Command::OperatorFreeze { account, .. } => {
+                self.missing_newest(FreezeOrder::parent(request.tenant, *account), &mut ask);
+            }
+            Command::MultiTransfer { legs, .. } => {
+                for other in keys_of_other_payers(request, legs) {
+                    self.missing_outcome(other, &may_be_cold, &mut ask);
+                }
+            }
+            Command::Open { .. }
+            | Command::Close { .. }
+            | Command::Transfer { .. }
+            | Command::ForgetKeys { .. }
+            | Command::Deliver { .. }
+            | Command::Cut { .. }
+            | Command::Backfill { .. }
+            | Command::Report { .. }
+            | Command::WholeCut { .. }
+            | Command::StateCut { .. }
+            | Command::Deny { .. }
+            | Command::Allow(_)
+            | Command::Attached(_)
+            | Command::SetMetadata { .. }
+            | Command::SetLimit { .. }
+            | Command::PayIncome { .. }
+            | Command::Defer(_) => {}
         }
     }
 

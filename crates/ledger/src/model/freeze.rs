@@ -20,3 +20,33 @@ pub enum Authority {
     /// A court. Its freeze also blocks the posting of holds.
     Judicial,
 }
+
+/// Who has placed a risk or a judicial freeze.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Placer {
+    Tenant,
+    /// The operator's risk department.
+    Operator,
+    Court,
+}
+
+impl Placer {
+    pub(crate) const ALL: [Self; 3] = [Self::Tenant, Self::Operator, Self::Court];
+
+    /// The placer of a freeze that is not marked as the operator's. `None` for the owner's.
+    pub(crate) const fn of(authority: Authority) -> Option<Self> {
+        match authority {
+            Authority::User => None,
+            Authority::Risk => Some(Self::Tenant),
+            Authority::Judicial => Some(Self::Court),
+        }
+    }
+
+    #[must_use]
+    pub const fn authority(self) -> Authority {
+        match self {
+            Self::Tenant | Self::Operator => Authority::Risk,
+            Self::Court => Authority::Judicial,
+        }
+    }
+}

@@ -87,9 +87,9 @@ pub enum Command {
         kind: AccountKind,
         opening: Option<Amount>,
     },
-    /// Freezes an account. Freezing it again replaces the same authority's freeze.
+    /// Freezes an account. Each risk or judicial freeze is a [`crate::FreezeOrder`] of its own.
     Freeze { account: AccountId, scope: FreezeScope, authority: Authority },
-    /// Lifts the freeze of one authority.
+    /// Lifts one freeze of an authority.
     Unfreeze { account: AccountId, authority: Authority },
     /// Closes an account that has no [blockers](crate::Blocker).
     Close { account: AccountId },

@@ -1088,6 +1088,14 @@ generate::rejections! {
         #[error("another version of the table was published or withdrawn at the same time")]
         #[action("Read the table again, and send a request that is based on it. The idempotency key stays free.")]
         TableChanged,
+        #[code("SEVERAL_FREEZES", 861, PRECONDITION)]
+        #[error("reference: missing; the account has several freezes by this authority")]
+        #[action("Send the `reference` of the freeze to lift, with a new idempotency key. `paycore wallet security` lists them.")]
+        SeveralFreezes,
+        #[code("TOO_MANY_FREEZES", 862, PRECONDITION)]
+        #[error("the account already has 32 freezes by this authority")]
+        #[action("Lift one, or send the `reference` of one to change its scope. Use a new idempotency key.")]
+        TooManyFreezes,
     }
 }
 

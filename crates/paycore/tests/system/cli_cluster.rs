@@ -192,6 +192,10 @@ fn accounts(demo: &Cluster) {
     demo.json("account freeze acc_chen --scope all --authority risk");
     assert_eq!(demo.run("transfer acc_lin acc_chen 1 --currency CNY").0, 3);
     assert_eq!(demo.json("account show acc_chen")["freezes"][0]["authority"], "risk");
+    demo.json("account freeze acc_chen --scope debit --authority risk --reference case-7");
+    assert!(demo.run("account unfreeze acc_chen --authority risk").2.contains("SEVERAL_FREEZES"));
+    assert_eq!(demo.json("wallet security acc_chen")["freeze_orders"][1]["reference"], "case-7");
+    demo.json("account unfreeze acc_chen --authority risk --reference case-7");
     demo.json("account unfreeze acc_chen --authority risk");
     assert_eq!(demo.run("account close acc_chen").0, 3, "it has a balance");
     demo.json("transfer acc_chen acc_lin 5 --currency CNY");

@@ -392,9 +392,9 @@ impl Draw {
     fn freeze(&mut self) -> (Kind, Request) {
         let account = self.accounts[0];
         let request = if self.below(2) == 0 {
-            Request::freeze_account(account, FreezeScope::All, Authority::Risk)
+            Request::freeze_account(account, FreezeScope::All, Authority::User)
         } else {
-            Request::unfreeze_account(account, Authority::Risk)
+            Request::unfreeze_account(account, Authority::User)
         };
         (Kind::Freeze, request)
     }

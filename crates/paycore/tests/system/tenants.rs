@@ -270,6 +270,7 @@ fn freeze(key: &str, account: &str) -> Command {
         name: account.into(),
         scope: v1::FreezeScope::All.into(),
         authority: v1::Authority::Risk.into(),
+        reference: String::new(),
     })
 }
 
@@ -278,6 +279,7 @@ fn unfreeze(key: &str, account: &str) -> Command {
         idempotency_key: key.into(),
         name: account.into(),
         authority: v1::Authority::User.into(),
+        reference: String::new(),
     })
 }
 
@@ -355,6 +357,7 @@ async fn set_the_scene(lin: &Caller, wang: &Caller, boss: &Caller) -> Scene {
         name: lin_frozen.clone(),
         scope: v1::FreezeScope::Debit.into(),
         authority: v1::Authority::User.into(),
+        reference: String::new(),
     };
     lin.one(Command::FreezeAccount(frozen)).await.unwrap();
     let hold = lin.one(place("hold", "", &lin_main, &lin_other)).await.unwrap().resource;

@@ -368,16 +368,61 @@ fn a_closed_accounts_freeze_holds_its_unclaimed_money_from_level_3_on() {
     }
 }
 
+/// Places or lifts a freeze of the payer, and returns the scope that its authority then has. `None` is the operator.
+fn order(
+    scene: &mut Scene,
+    authority: Option<Authority>,
+    scope: Option<FreezeScope>,
+    reference: Option<&str>,
+) -> Result<Option<FreezeScope>, Rejection> {
+    let (account, tenant) = (scene.payer.account, scene.payer.tenant);
+    let command = match (authority, scope) {
+        (None, _) => Command::OperatorFreeze { account, scope },
+        (Some(authority), Some(scope)) => Command::Freeze { account, scope, authority },
+        (Some(authority), None) => Command::Unfreeze { account, authority },
+    };
+    let mut request = crate::world::request(0, command);
+    request.attach(|it| it.freeze_reference = reference.map(str::to_owned));
+    scene.ask(tenant, request.command)?;
+    scene.restart();
+    let freezes = scene.home(account).ledger.account(&account).unwrap().freezes;
+    Ok(freezes.of(authority.unwrap_or(Authority::Risk)))
+}
+
+const ALL: Option<FreezeScope> = Some(FreezeScope::All);
+const DEBIT: Option<FreezeScope> = Some(FreezeScope::Debit);
+
 #[test]
-fn a_second_court_order_does_not_narrow_the_first() {
+fn each_court_order_and_risk_case_is_lifted_by_itself() {
     use ledger::feature::{LEVEL_5, LEVEL_6};
 
-    for (level, expected) in [(LEVEL_5, None), (LEVEL_6, Some(Rejection::AccountFrozen))] {
-        let mut scene = Scene::new(level, Layout::SameShard, 1);
-        let (account, tenant) = (scene.payer.account, scene.payer.tenant);
-        let order = |scope| Command::Freeze { account, scope, authority: Authority::Judicial };
-        scene.ask(tenant, order(FreezeScope::Debit)).unwrap();
-        scene.ask(tenant, order(FreezeScope::All)).unwrap();
-        assert_eq!(scene.ask(tenant, order(FreezeScope::Debit)).err(), expected);
+    for by in [Some(Authority::Judicial), Some(Authority::Risk), None] {
+        let scene = &mut Scene::new(LEVEL_5, Layout::SameShard, 1);
+        assert_eq!(order(scene, by, ALL, None), Ok(ALL));
+        assert_eq!(order(scene, by, DEBIT, None), Ok(DEBIT), "level 5 replaces it");
+        scene.raise_level_to(LEVEL_6);
+        assert_eq!(order(scene, by, ALL, Some("b")), Ok(ALL));
+        assert_eq!(order(scene, by, DEBIT, None), Ok(ALL));
+        assert_eq!(order(scene, by, None, None), Err(Rejection::SeveralFreezes));
+        assert_eq!(order(scene, by, None, Some("c")), Err(Rejection::NotFrozen));
+        assert_eq!(order(scene, by, None, Some("unnamed-1")), Ok(ALL));
+        assert_eq!(order(scene, by, DEBIT, Some("b")), Ok(DEBIT));
+        assert_eq!(order(scene, by, None, Some("b")), Ok(DEBIT));
+        assert_eq!(order(scene, by, None, None), Ok(None));
     }
+}
+
+#[test]
+fn a_tenant_neither_changes_nor_crowds_out_the_operators_freeze() {
+    let (scene, tenant) =
+        (&mut Scene::new(ledger::LEVEL_MAX, Layout::SameShard, 1), Some(Authority::Risk));
+    for _ in 0..32 {
+        order(scene, tenant, DEBIT, None).unwrap();
+    }
+    assert_eq!(order(scene, tenant, DEBIT, None), Err(Rejection::TooManyFreezes));
+    assert_eq!(order(scene, None, ALL, Some("case")), Ok(ALL));
+    for scope in [DEBIT, None] {
+        assert_eq!(order(scene, tenant, scope, Some("case")), Err(Rejection::AccountFrozen));
+    }
+    assert_eq!(order(scene, None, None, Some("case")), Ok(DEBIT));
 }

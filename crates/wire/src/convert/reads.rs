@@ -143,20 +143,24 @@ pub fn position(index: u64, time: Time) -> v1::Position {
     v1::Position { index, log_time: Some(timestamp(time)) }
 }
 
+pub(super) fn freeze(authority: Authority, scope: FreezeScope) -> v1::Freeze {
+    let authority = match authority {
+        Authority::User => v1::Authority::User,
+        Authority::Risk => v1::Authority::Risk,
+        Authority::Judicial => v1::Authority::Judicial,
+    };
+    let scope = match scope {
+        FreezeScope::Debit => v1::FreezeScope::Debit,
+        FreezeScope::All => v1::FreezeScope::All,
+    };
+    v1::Freeze { authority: authority.into(), scope: scope.into() }
+}
+
 pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account, Refusal> {
     let currency = account.currency;
-    let freezes = [
-        (Authority::User, v1::Authority::User),
-        (Authority::Risk, v1::Authority::Risk),
-        (Authority::Judicial, v1::Authority::Judicial),
-    ];
-    let freezes = freezes.into_iter().filter_map(|(authority, shown)| {
-        let scope = match account.freezes.of(authority)? {
-            FreezeScope::Debit => v1::FreezeScope::Debit,
-            FreezeScope::All => v1::FreezeScope::All,
-        };
-        Some(v1::Freeze { authority: shown.into(), scope: scope.into() })
-    });
+    let freezes = [Authority::User, Authority::Risk, Authority::Judicial]
+        .into_iter()
+        .filter_map(|authority| Some(freeze(authority, account.freezes.of(authority)?)));
     let (listed, is_exact) = listed_kind(account.kind);
     let exact_kind = if is_exact { "" } else { account.kind.name() };
     let state = if account.closed { v1::AccountState::Closed } else { v1::AccountState::Open };

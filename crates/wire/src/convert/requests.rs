@@ -1,7 +1,10 @@
 //! Converts the requests of the `Payments` service to ledger commands.
 
 use ledger::batch::{HOLD_MS_MAX, LEGS_MAX};
-use ledger::{AccountId, AccountKind, Buckets, Command, HoldId, Key, Leg, Request, TenantId};
+use ledger::{
+    AccountId, AccountKind, Authority, Buckets, Command, FREEZE_REFERENCE_BYTES_MAX, HoldId, Key,
+    Leg, Request, TenantId,
+};
 use prost_types::Duration;
 
 use super::answers::Made;
@@ -327,8 +330,11 @@ impl ToIntent for v1::FreezeAccountRequest {
         let account = fields.account("name", &self.name);
         let scope = fields.scope(self.scope);
         let authority = fields.authority(self.authority);
+        let reference = read_reference(&mut fields, &self.reference, authority);
         let ((account, scope), authority) = fields.done(account.zip(scope).zip(authority))?;
-        Ok(intent(key, tenant, Command::Freeze { account, scope, authority }))
+        let mut freeze = intent(key, tenant, Command::Freeze { account, scope, authority });
+        freeze.request.attach(|it| it.freeze_reference = reference);
+        Ok(freeze)
     }
 }
 
@@ -340,9 +346,33 @@ impl ToIntent for v1::UnfreezeAccountRequest {
         let mut fields = Fields::of(context);
         let account = fields.account("name", &self.name);
         let authority = fields.authority(self.authority);
+        let reference = read_reference(&mut fields, &self.reference, authority);
         let (account, authority) = fields.done(account.zip(authority))?;
-        Ok(intent(key, tenant, Command::Unfreeze { account, authority }))
+        let mut unfreeze = intent(key, tenant, Command::Unfreeze { account, authority });
+        unfreeze.request.attach(|it| it.freeze_reference = reference);
+        Ok(unfreeze)
     }
+}
+
+fn read_reference(
+    fields: &mut Fields<'_>,
+    reference: &str,
+    authority: Option<Authority>,
+) -> Option<String> {
+    if reference.is_empty() {
+        return None;
+    }
+    if authority == Some(Authority::User) {
+        fields.wrong("reference", "is only for risk and judicial freezes; omit it");
+    } else if reference.len() > FREEZE_REFERENCE_BYTES_MAX {
+        fields.wrong("reference", invalid::length(reference, "at most 64"));
+    } else if reference.contains(char::is_control) {
+        fields.wrong(
+            "reference",
+            invalid::text(reference, "has a control character", "one line of text"),
+        );
+    }
+    Some(reference.to_owned())
 }
 
 impl ToIntent for v1::CloseAccountRequest {

@@ -1,6 +1,6 @@
 //! The parts of a security status that no other read has.
 
-use ledger::{Account, Child, Deferral, RiskRecord, Time};
+use ledger::{Account, Child, Deferral, FreezeOrder, RiskRecord, Time};
 use products::customer::Password;
 use products::{EventKind, Judged};
 
@@ -16,6 +16,12 @@ pub fn password_status(password: Option<Password>, now: Time) -> v1::PasswordSta
     let unlock_time = password.lock_end(now).map(timestamp);
     let attempts_left = if unlock_time.is_some() { 0 } else { password.attempts_left().into() };
     v1::PasswordStatus { is_set: true, attempts_left, unlock_time }
+}
+
+#[must_use]
+pub fn freeze_order(FreezeOrder { placer, scope, reference }: FreezeOrder) -> v1::FreezeOrder {
+    let v1::Freeze { authority, scope } = super::reads::freeze(placer.authority(), scope);
+    v1::FreezeOrder { authority, scope, reference }
 }
 
 /// One of an account's risk decisions. `None` if a newer release wrote it.

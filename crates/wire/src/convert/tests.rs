@@ -274,12 +274,17 @@ fn the_other_requests_are_read() {
         name: name.clone(),
         scope: v1::FreezeScope::All.into(),
         authority: v1::Authority::Risk.into(),
+        reference: String::new(),
     };
     assert!(freeze.to_intent(TENANT).is_ok());
     let vague = v1::FreezeAccountRequest { scope: 0, authority: 77, ..freeze };
     assert_eq!(wrong(vague.to_intent(TENANT)), ["scope", "authority"]);
-    let unfreeze =
-        v1::UnfreezeAccountRequest { idempotency_key: k.clone(), name: name.clone(), authority: 1 };
+    let unfreeze = v1::UnfreezeAccountRequest {
+        idempotency_key: k.clone(),
+        name: name.clone(),
+        authority: 1,
+        reference: String::new(),
+    };
     assert!(unfreeze.to_intent(TENANT).is_ok());
     let close = v1::CloseAccountRequest { idempotency_key: k.clone(), name: name.clone() };
     assert_eq!(close.to_intent(TENANT).unwrap().request.command, Command::Close { account: lin() });

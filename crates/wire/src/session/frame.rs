@@ -63,8 +63,14 @@ impl Request {
     #[must_use]
     pub fn needs_reads(&self) -> bool {
         let Self::Message(message) = self else { return false };
-        matches!(message.command, Some(v1::request::Command::ReverseTransfer(_)))
-            || message.transaction().is_some()
+        matches!(
+            message.command,
+            Some(
+                v1::request::Command::ReverseTransfer(_)
+                    | v1::request::Command::FreezeAccount(_)
+                    | v1::request::Command::UnfreezeAccount(_)
+            )
+        ) || message.transaction().is_some()
     }
 
     /// The envelope of a plain claim.

@@ -27,7 +27,7 @@ impl Ledger {
             self.products.of(*id)?.privileged(self.any_order(id, fetched)?, input, is_attributed)
         };
         #[expect(clippy::wildcard_enum_match_arm, reason = "most commands are not privileged")]
-        let what = match command.bare() {
+        let mut what = match command.bare() {
             Command::Open { account, currency, opening: Some(amount), .. } => {
                 let money = money(*amount, *currency);
                 AuditAction::OpeningBalance.on(account.to_string(), money)
@@ -51,6 +51,9 @@ impl Ledger {
             }
             _ => return None,
         };
+        if let Some(reference) = command.freeze_reference() {
+            what.detail = format!("{}, reference {reference}", what.detail);
+        }
         Some((*tenant, what))
     }
 

@@ -3,7 +3,7 @@
 //! Attachments wrap the command, so a request without them keeps its bytes, its size in memory and
 //! its fingerprint. The wrapper is always the outermost layer: `Attached(Allow(command))`.
 //!
-//! Only the annotation, `protected` and the value date are part of the fingerprint. A retry may differ in every other attachment.
+//! Only the annotation, `protected`, the value date and a freeze's reference are part of the fingerprint. A retry may differ in every other attachment.
 
 use bincode::de::Decoder;
 use bincode::de::read::Reader;
@@ -71,9 +71,11 @@ pub struct Attachments {
     pub signature: Option<Signature>,
     /// The directory's version against which the gateway has checked a change of a table. From feature level 6 on.
     pub checked_version: Option<u64>,
+    /// The [order](crate::FreezeOrder) that a freeze places, or an unfreeze lifts. From feature level 6 on.
+    pub freeze_reference: Option<String>,
 }
 
-extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature + checked_version]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
+extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature + checked_version + freeze_reference]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
 
 impl Attachments {
     fn of_denial(&self) -> Self {
@@ -89,6 +91,9 @@ impl Attachments {
     pub(crate) fn level(&self) -> u32 {
         if self.checked_version.is_some() {
             return Feature::CheckedTables.level();
+        }
+        if self.freeze_reference.is_some() {
+            return Feature::FreezeOrders.level();
         }
         if self.signature.is_some() {
             return Feature::DeviceKeys.level();
@@ -134,20 +139,28 @@ impl Attached {
         Self { subject: command.subject(), operation: command.operation(), attachments, command }
     }
 
-    /// The fingerprint of the bare command, combined with the annotation, `protected` and the value date if any is set.
+    /// The fingerprint of the bare command, combined with those attachments that count, if any is set.
     #[cold]
     pub(super) fn fingerprint(&self) -> u128 {
         let mut bytes = Vec::with_capacity(256);
         codec::put_hot(&self.command, &mut bytes);
         let plain = super::command_fingerprint(&self.command, &bytes);
-        let Attachments { annotation, protected, value_date, .. } = &self.attachments;
-        if annotation.is_empty() && protected.is_none() && value_date.is_none() {
+        let Attachments { annotation, protected, value_date, freeze_reference, .. } =
+            &self.attachments;
+        if annotation.is_empty()
+            && protected.is_none()
+            && value_date.is_none()
+            && freeze_reference.is_none()
+        {
             return plain;
         }
         bytes.clear();
         codec::put_hot(&(ATTACHED, plain, annotation, protected), &mut bytes);
         if let Some(date) = value_date {
             codec::put_hot(date, &mut bytes);
+        }
+        if let Some(reference) = freeze_reference {
+            codec::put_hot(reference, &mut bytes);
         }
         hash::fingerprint(&bytes)
     }
@@ -167,6 +180,12 @@ impl Command {
     #[must_use]
     pub fn value_date(&self) -> Option<ValueDate> {
         self.attachments()?.value_date
+    }
+
+    #[inline]
+    #[must_use]
+    pub fn freeze_reference(&self) -> Option<&str> {
+        self.attachments()?.freeze_reference.as_deref()
     }
 
     /// The command without its attachments, but with its risk verdict.

@@ -149,6 +149,10 @@ impl Game {
             (self.account(), by.into(), self.step.kind == Move::Freeze);
         if freezes {
             let scope = self.pick([FreezeScope::Debit, FreezeScope::All]).into();
+            // A second risk freeze would need an unfreeze of its own.
+            if by == Authority::Risk && self.is_risk_frozen[self.step.seat.wallet] {
+                return None;
+            }
             call!(self.api, FreezeAccountRequest { name, authority, scope })?;
         } else {
             call!(self.api, UnfreezeAccountRequest { name, authority })?;

@@ -18,7 +18,7 @@ impl View {
             .has_more_service_authorizations
             .then(|| "see `paycore service-order authorizations` for more".to_owned());
         let sections = [
-            section("freezes", status.freezes.iter().map(freeze)),
+            section("freezes", status.freezes.iter().map(|it| freeze(it, status))),
             section("password", status.password.iter().map(password)),
             section("wallet", status.protection.iter().map(|all| Self::protection(all).text)),
             section("services", status.service_authorizations.iter().map(service).chain(more)),
@@ -36,9 +36,12 @@ fn section(title: &str, items: impl Iterator<Item = String>) -> String {
     format!("{title:11}{}", if text.is_empty() { "none" } else { &text })
 }
 
-fn freeze(freeze: &v1::Freeze) -> String {
+fn freeze(freeze: &v1::Freeze, status: &SecurityStatus) -> String {
     let json = to_json(freeze);
-    format!("{} by {}", field(&json, "scope"), field(&json, "authority"))
+    let orders = status.freeze_orders.iter().filter(|it| it.authority == freeze.authority);
+    let orders = orders.map(|it| format!("  {}: {}", it.reference, field(&to_json(it), "scope")));
+    let head = format!("{} by {}", field(&json, "scope"), field(&json, "authority"));
+    std::iter::once(head).chain(orders).collect::<Vec<_>>().join("\n")
 }
 
 fn password(password: &PasswordStatus) -> String {
