@@ -63,6 +63,7 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         let new = new_card(asked, grant.context(), &self.banks).map_err(refused)?;
         let currency = self.currency_of(grant, &asked.account, &caller).await?;
+        let account = named_account("account", &asked.account, grant.context()).map_err(refused)?;
         let asked = self.card_banks()?.token(new.bank.number, new.number.clone());
         let deadline = caller.deadline;
         let CardToken { token, funding } = known_card(in_time(asked, deadline).await, "number")?;
@@ -70,7 +71,7 @@ impl Api {
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
         let BoundCard { make, bind, call } = new.bound(token, fingerprint, currency);
         self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?;
-        self.link_named_owners(grant, [&asked.account], deadline).await?;
+        self.link_new_customer(grant, account, deadline).await?;
         let posted = self.writer.write(Ok(bind), caller).await?;
         self.record_funding(call, funding, deadline).await;
         Ok(posted)

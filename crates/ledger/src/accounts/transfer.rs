@@ -96,7 +96,7 @@ impl Ledger {
     }
 
     /// A retry with its legs in another order may name another initiator, and so have its key in another scope.
-    pub(crate) fn check_other_payers(
+    fn check_other_payers(
         &self,
         request: &Request,
         legs: &[Leg],
@@ -120,11 +120,14 @@ impl Ledger {
     pub(crate) fn multi_transfer(
         &mut self,
         position: u16,
-        tenant: TenantId,
+        request: &Request,
         initiator: AccountId,
         currency: Currency,
         legs: &[Leg],
+        fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
+        let tenant = request.tenant;
+        self.check_other_payers(request, legs, fetched)?;
         if legs.is_empty() || !legs.iter().any(|leg| leg.debit == initiator) {
             return Err(Rejection::InvalidCommand);
         }

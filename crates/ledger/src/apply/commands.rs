@@ -100,9 +100,8 @@ impl Ledger {
                 let approval = self.approval_of_transfer(*tenant, &leg);
                 return self.transfer(position, *tenant, None, approval, *currency, leg);
             }
-            Command::MultiTransfer { initiator, currency, legs } => {
-                self.check_other_payers(request, legs, fetched)?;
-                return self.multi_transfer(position, *tenant, *initiator, *currency, legs);
+            &Command::MultiTransfer { initiator, currency, ref legs } => {
+                return self.multi_transfer(position, request, initiator, currency, legs, fetched);
             }
             Command::Hold { .. } => self.place_hold(*tenant, command, fetched)?,
             Command::Post { .. } => return self.post_hold(position, *tenant, command, fetched),

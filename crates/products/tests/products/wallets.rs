@@ -671,7 +671,8 @@ fn an_ordinary_accounts_password_and_limit_cover_its_gifts_and_purchases() {
     for (prepare, layout) in payments.into_iter().flat_map(|it| LAYOUTS.map(|layout| (it, layout)))
     {
         let mut scene = Scene::new(LEVEL_MAX, layout, 1);
-        op::customer(&mut scene, scene.payer);
+        let payer = scene.payer;
+        op::customer(&mut scene, payer);
         let Step::Ask(_, pay) = prepare(&mut scene) else { panic!("not a request") };
         scene.act(&Action::Limit(Some(UNITS - 1))).unwrap();
         assert_eq!(scene.command(pay.clone()), over(UNITS - 1, Limit::User));

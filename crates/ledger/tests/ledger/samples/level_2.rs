@@ -105,6 +105,7 @@ fn attached(command: Command) -> Command {
             pair_tags: None,
             signature: None,
             checked_version: None,
+            freeze_reference: None,
         };
     });
     request.command
