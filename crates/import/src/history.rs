@@ -5,15 +5,17 @@ use std::time::Duration;
 
 use app::context::{Aliases, Meaning};
 use app::exit::Failure;
-use client::{AccountId, Client, Error, Operation, Subject, Time, TransferId};
+use client::{AccountId, Client, Error, Posted, Time, TransferId};
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::{Annotation, BATCH_KEY, ValueDate};
 use sha2::{Digest, Sha256};
+use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
-use wire::limits::BATCH_ACCOUNTS_MAX;
+use wire::limits::{BATCH_ACCOUNTS_MAX, PROGRESS_LOOKUPS_MAX};
 use wire::proto::v1;
 
 use crate::annotation::REFERENCE_KEY;
+use crate::gatherer::Gatherer;
 
 /// Calls in flight at once: enough to hide the round trips, and within a gateway's streams per connection.
 const CALLS_MAX: usize = 64;
@@ -129,20 +131,51 @@ pub trait History {
     async fn now(&self) -> Result<Time, Failure>;
 }
 
-pub struct ClusterHistory<'a>(pub &'a Client);
+pub struct ClusterHistory<'a> {
+    client: &'a Client,
+    calls: Semaphore,
+    outcomes: Gatherer<(AccountId, String), Option<Result<Posted, Error>>>,
+    bookmarks: Gatherer<String, v1::GetBookmarkResponse>,
+}
+
+impl<'a> ClusterHistory<'a> {
+    pub fn new(client: &'a Client) -> Self {
+        let (outcomes, bookmarks) = (Gatherer::new(), Gatherer::new());
+        Self { client, calls: Semaphore::new(CALLS_MAX), outcomes, bookmarks }
+    }
+
+    async fn retry<T, F>(&self, call: impl Fn() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let _permit = self.calls.acquire().await;
+        let began = Instant::now();
+        loop {
+            match Box::pin(call()).await {
+                Err(why) if why.is_retryable() && began.elapsed() < RETRY_MAX => {
+                    sleep(RETRY_PAUSE).await;
+                }
+                result => return result,
+            }
+        }
+    }
+}
 
 impl History for ClusterHistory<'_> {
     async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure> {
-        match retry(|| self.0.outcome(Subject::Account(payer), Operation::Transfer, key)).await {
-            Ok(posted) => Ok(Outcome::Paid(posted.transfer, posted.at)),
-            Err(why) if why.code() == Some("OUTCOME_NOT_FOUND") => Ok(Outcome::Unused),
-            Err(Error::Rejected { .. }) => Ok(Outcome::Rejected),
-            Err(why) => Err(why.into()),
+        let send = async |keys: Vec<(AccountId, String)>| {
+            self.retry(|| self.client.transfer_outcomes(&keys)).await.map_err(Failure::from)
+        };
+        match self.outcomes.ask((payer, key.to_owned()), send).await? {
+            None => Ok(Outcome::Unused),
+            Some(Ok(posted)) => Ok(Outcome::Paid(posted.transfer, posted.at)),
+            Some(Err(Error::Rejected { .. })) => Ok(Outcome::Rejected),
+            Some(Err(why)) => Err(why.into()),
         }
     }
 
     async fn annotation(&self, transfer: TransferId) -> Result<Annotation, Failure> {
-        match retry(|| self.0.get_transfer(transfer)).await {
+        match self.retry(|| self.client.get_transfer(transfer)).await {
             Ok(mut paid) => {
                 paid.metadata.retain(|key, _| key == REFERENCE_KEY);
                 Ok(Annotation::new(paid.memo, paid.metadata)
@@ -160,7 +193,7 @@ impl History for ClusterHistory<'_> {
             let parents =
                 accounts.iter().take(BATCH_ACCOUNTS_MAX).map(ToString::to_string).collect();
             let request = v1::BatchListPostingsRequest { parents, page_size: 1, stale_ok: false };
-            let pages = retry(|| self.0.newest_pages(request.clone())).await?.statements;
+            let pages = self.retry(|| self.client.newest_pages(request.clone())).await?.statements;
             let found = accounts.iter().zip(&pages).filter(|(_, answer)| answer.page.is_some());
             owned.extend(found.map(|(account, _)| *account));
             let rest = accounts.get(pages.len()..).filter(|_| !pages.is_empty());
@@ -184,7 +217,7 @@ impl History for ClusterHistory<'_> {
         };
         let (mut debits, mut undone) = (Vec::new(), BTreeSet::new());
         for _ in 0..postings_max.div_ceil(PAGE_POSTINGS) {
-            let page = match retry(|| self.0.page(request.clone())).await {
+            let page = match self.retry(|| self.client.page(request.clone())).await {
                 // An unknown or inaccessible payer is reported later, with its payments.
                 Err(Error::Rejected { .. } | Error::Refused { .. }) if debits.is_empty() => {
                     v1::ListPostingsResponse::default()
@@ -211,17 +244,20 @@ impl History for ClusterHistory<'_> {
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {
-        Ok(retry(|| aliases.meaning(self.0, name)).await?)
+        Ok(self.retry(|| aliases.meaning(self.client, name)).await?)
     }
 
     async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure> {
-        let found = retry(|| self.0.bookmark(name)).await?;
+        let send = async |names: Vec<String>| {
+            self.retry(|| self.client.bookmarks(&names)).await.map_err(Failure::from)
+        };
+        let found = self.bookmarks.ask(name.to_owned(), send).await?;
         let at = found.create_time.as_ref().and_then(wire::convert::read_time);
         Ok(found.content.zip(at).map(|(content, at)| Bookmark { content, at }))
     }
 
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
-        match retry(|| self.0.create_bookmark(name, content)).await {
+        match self.retry(|| self.client.create_bookmark(name, content)).await {
             Ok(_) => Ok(Written::Stored),
             Err(why) if why.code() == Some("KEY_REUSED") => Ok(Written::Conflict),
             Err(why) => Err(why.into()),
@@ -229,31 +265,19 @@ impl History for ClusterHistory<'_> {
     }
 
     async fn tenant(&self) -> Result<u32, Failure> {
-        Ok(retry(|| self.0.bookmark("import/")).await?.tenant)
+        Ok(self.retry(|| self.client.bookmark("import/")).await?.tenant)
     }
 
     async fn now(&self) -> Result<Time, Failure> {
-        Ok(retry(|| self.0.clock()).await?.time)
+        Ok(self.retry(|| self.client.clock()).await?.time)
     }
 }
 
-async fn retry<T, F: Future<Output = Result<T, Error>>>(call: impl Fn() -> F) -> Result<T, Error> {
-    let began = Instant::now();
-    loop {
-        match Box::pin(call()).await {
-            Err(why) if why.is_retryable() && began.elapsed() < RETRY_MAX => {
-                sleep(RETRY_PAUSE).await;
-            }
-            result => return result,
-        }
-    }
-}
-
-/// Runs a bounded number of calls at a time, and returns their results in order.
+/// Runs as many lookups at a time as fit one call, and returns their results in order.
 pub async fn all<T>(
     calls: impl IntoIterator<Item = impl Future<Output = Result<T, Failure>>>,
 ) -> Result<Vec<T>, Failure> {
-    stream::iter(calls).buffered(CALLS_MAX).try_collect().await
+    stream::iter(calls).buffered(PROGRESS_LOOKUPS_MAX).try_collect().await
 }
 
 /// A hash as 64 digits, for keys and bookmark names. It is too long to be taken for a UUID.

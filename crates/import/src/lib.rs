@@ -24,6 +24,7 @@ mod annotation;
 mod copies;
 mod dates;
 mod encoding;
+mod gatherer;
 pub mod history;
 mod identities;
 mod job;

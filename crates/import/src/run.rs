@@ -49,7 +49,7 @@ impl Import {
                 self.day_offset = Some(client.day_offset().await?);
             }
             self.batch.clone_from(&batch);
-            let cluster = (&SessionSink::new(client, batch), &ClusterHistory(client));
+            let cluster = (&SessionSink::new(client, batch), &ClusterHistory::new(client));
             self.carry_out(cluster, timeout, interrupted).await
         })
     }

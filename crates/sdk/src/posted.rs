@@ -75,6 +75,11 @@ impl Posted {
             None => Err(Error::Unknown { message: "an outcome came without a result".to_owned() }),
         }
     }
+
+    /// `None` for a key that has no outcome yet.
+    pub(crate) fn of_any_outcome(outcome: &v1::Outcome) -> Option<Result<Self, Error>> {
+        outcome.result.is_some().then(|| Self::of_outcome(outcome))
+    }
 }
 
 pub(crate) fn transfer_id(name: &str) -> Option<TransferId> {

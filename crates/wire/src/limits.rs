@@ -30,6 +30,9 @@ pub const PAGE_SIZE_DEFAULT: u32 = 100;
 /// millisecond or two.
 pub const BATCH_ACCOUNTS_MAX: usize = 1_000;
 
+/// Bookmarks and outcomes in one `LookupProgress`. The longest bookmarks still fit a message.
+pub const PROGRESS_LOOKUPS_MAX: usize = 1_024;
+
 /// Maximum postings in all pages of such a batch. The longest public posting has under 240 bytes,
 /// so they fit one message.
 pub const BATCH_POSTINGS_MAX: usize = 16_000;

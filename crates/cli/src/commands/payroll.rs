@@ -149,7 +149,7 @@ struct Batch<'a> {
 impl Batch<'_> {
     async fn pay(self) -> Result<(), Failure> {
         let (client, batch) = (self.context.connect().await?, &self.args.batch);
-        let history = ClusterHistory(&client);
+        let history = ClusterHistory::new(&client);
         let rows = all(self.file.rows.iter().map(|row| self.resolve(&history, row))).await?;
         let journal = Journal::read(&history, self.payer, batch).await?;
         let ids: BTreeSet<&str> =

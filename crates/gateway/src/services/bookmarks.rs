@@ -1,12 +1,17 @@
 //! Bookmarks: write-once records of a tenant.
 
+use futures::future::{try_join, try_join_all};
+use ledger::TenantId;
 use products::bookmark;
+use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
-use wire::convert::{bookmark_id, timestamp};
+use wire::convert::{Refusal, bookmark_id, invalid, timestamp};
+use wire::limits::PROGRESS_LOOKUPS_MAX;
 use wire::proto::v1;
 use wire::proto::v1::bookmarks_server::Bookmarks;
 
 use crate::api::{Api, refused};
+use crate::auth::Grant;
 use crate::reads::ReadOptions;
 use crate::write::Caller;
 
@@ -24,20 +29,66 @@ impl Bookmarks for Api {
         call: Request<v1::GetBookmarkRequest>,
     ) -> Result<Response<v1::GetBookmarkResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        let id = bookmark_id(grant.tenant, &call.get_ref().name).map_err(refused)?;
-        let order = match self.reads.order(grant.context(), id, ReadOptions::fresh(deadline)).await
-        {
+        self.bookmark(grant.tenant, &call.get_ref().name, deadline).await.map(Response::new)
+    }
+
+    async fn lookup_progress(
+        &self,
+        call: Request<v1::LookupProgressRequest>,
+    ) -> Result<Response<v1::LookupProgressResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        let v1::LookupProgressRequest { bookmarks: names, outcomes: keys } = call.get_ref();
+        let count = names.len().saturating_add(keys.len());
+        if count > PROGRESS_LOOKUPS_MAX {
+            let why = invalid::list(count, PROGRESS_LOOKUPS_MAX);
+            return Err(refused(Refusal::field("outcomes", why)));
+        }
+        let admitted = grant.charge(count.saturating_sub(1)).saturating_add(1);
+        let (mut bookmarks, mut outcomes) = (Vec::new(), Vec::new());
+        for name in names.iter().take(admitted) {
+            bookmarks.push(self.bookmark(grant.tenant, name, deadline));
+        }
+        for key in keys.iter().take(admitted.saturating_sub(names.len())) {
+            outcomes.push(self.outcome_so_far(&grant, key, deadline));
+        }
+        let (bookmarks, outcomes) =
+            try_join(try_join_all(bookmarks), try_join_all(outcomes)).await?;
+        Ok(Response::new(v1::LookupProgressResponse { bookmarks, outcomes }))
+    }
+}
+
+impl Api {
+    pub(super) async fn bookmark(
+        &self,
+        tenant: TenantId,
+        name: &str,
+        deadline: Instant,
+    ) -> Result<v1::GetBookmarkResponse, Status> {
+        let id = bookmark_id(tenant, name).map_err(refused)?;
+        let order = match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
             Ok((order, ..)) => Some(order),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),
         };
-        Ok(Response::new(v1::GetBookmarkResponse {
+        Ok(v1::GetBookmarkResponse {
             content: order
                 .as_ref()
                 .and_then(|order| bookmark::content(&order.body))
                 .map(str::to_owned),
             create_time: order.and_then(|order| order.ended_at).map(timestamp),
-            tenant: grant.tenant.0,
-        }))
+            tenant: tenant.0,
+        })
+    }
+
+    async fn outcome_so_far(
+        &self,
+        grant: &Grant,
+        key: &v1::LookupOutcomeRequest,
+        deadline: Instant,
+    ) -> Result<v1::Outcome, Status> {
+        match self.reads.outcome(grant.context(), grant.sender(), key, deadline).await {
+            Err(status) if status.code() == Code::NotFound => Ok(v1::Outcome::default()),
+            outcome => outcome,
+        }
     }
 }

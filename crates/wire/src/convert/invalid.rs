@@ -50,7 +50,7 @@ pub fn required_number(value: impl Display, expected: impl Display) -> String {
 }
 
 /// An amount in the API's units. The CLI recognises this wording, and shows it as money.
-pub(super) fn amount(minor: u64, currency: Currency) -> String {
+pub fn amount(minor: u64, currency: Currency) -> String {
     format!("{minor} minor units of {currency}")
 }
 
@@ -92,7 +92,7 @@ pub(super) fn id(value: &str, error: &IdError) -> String {
 }
 
 /// Describes a list that is empty or too long. The exact length is not given, because the JSON reader truncates long lists.
-pub(super) fn list(length: usize, max: usize) -> String {
+pub fn list(length: usize, max: usize) -> String {
     match length {
         0 => format!("missing or empty; send 1 to {max} items"),
         _ => format!("has too many items; send at most {max}"),

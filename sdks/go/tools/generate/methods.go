@@ -25,6 +25,7 @@ var rules = map[string]string{
 	"ExportPostings":    "read",
 	"FindPayee":         "read",
 	"GetBookmark":       "read",
+	"LookupProgress":    "read",
 	// These have their keys further inside, or derive them from a name.
 	"BatchOpenScores":   "repeatable",
 	"CreateBookmark":    "repeatable",

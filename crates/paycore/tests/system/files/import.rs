@@ -22,6 +22,37 @@ fn a_corrected_or_sorted_file_pays_no_row_twice() {
     assert_eq!(home.import("--pay-again april"), [0, 4_400]);
     assert_eq!(home.import("--skip-paid"), [0, 4_400]);
     assert_eq!(home.import("--pay-again may"), [4_400, 0]);
+
+    check_calls_to_nodes(&home);
+}
+
+/// 6,000 rows cost at most 0.05 calls each. Other tests must not use the cluster meanwhile.
+#[allow(clippy::float_arithmetic, reason = "metrics are floats")]
+fn check_calls_to_nodes(home: &Workspace) {
+    let [firm, clerk] = ["--opening 500", ""].map(|flags| {
+        let opened = home.json(&format!("account open --currency CNY {flags}"));
+        opened["account"].as_str().unwrap().to_owned()
+    });
+    let map = format!(
+        "namespace = 'many'\ncurrency = 'CNY'\n\
+         payment = {{ amount = 'amount', identity = '{{id}}' }}\n\
+         payer = {{ account = '{firm}', existing = true }}\n\
+         payee = {{ account = '{{account}}', existing = true }}"
+    );
+    home.write("many.toml", map);
+    let calls = || home.0.metric("gateway", "paycore_gateway_read_calls_total")[0];
+    for (amount, words) in [
+        ("0.01", "import many.csv --map many.toml".to_owned()),
+        ("0.02", format!("payroll {firm} many.csv --batch b --total 120 --currency CNY")),
+    ] {
+        let rows: String = (1..=6_000).map(|id| format!("{id},{clerk},{amount}\n")).collect();
+        home.write("many.csv", format!("id,account,amount\n{rows}"));
+        let before = calls();
+        home.json(&words);
+        let count = calls() - before;
+        assert!((1.0..=300.0).contains(&count), "{words}: {count} calls");
+    }
+    assert_eq!(home.balance(&clerk), 18_000);
 }
 
 #[test]
