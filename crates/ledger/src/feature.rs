@@ -392,6 +392,8 @@ features! {
         DatedRecords,
         /// Each shard of a group has its own budget of due orders, so one payment can wait for thousands of them.
         SharedTimers,
+        /// A payroll's journal has its rows' ids as text, and every import hashes names without a secret.
+        PrivateFileRecords,
     }
 
     LEVEL_NEXT {

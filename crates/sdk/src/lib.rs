@@ -142,7 +142,7 @@ pub use onboarding::{
 };
 pub use passwords::PasswordRequest;
 pub use payments::{NewPayment, PaymentCode};
-pub use payroll::Payroll;
+pub use payroll::{CheckedPayrollRow, Payroll};
 pub use posted::Posted;
 pub use read_all::{ChannelMoney, Found, Piece, Summary};
 pub use read_batch::{ReadRequest, ReadResult};

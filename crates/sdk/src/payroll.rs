@@ -28,6 +28,7 @@ impl Payroll {
             amount: Some(total.into()),
             rows: Vec::new(),
             allow_repeats: false,
+            whole_batch: false,
         };
         Self { message }
     }
@@ -40,10 +41,18 @@ impl Payroll {
         self
     }
 
-    /// Pays a new id although an earlier part of the batch, or a similar batch, has sent its account the same amount.
+    /// Pays new rows although they look like earlier payments.
     #[must_use]
     pub fn allowing_repeats(mut self) -> Self {
         self.message.allow_repeats = true;
+        self
+    }
+
+    /// Says that this is the batch's current list, and no further part of it. A paid row under a new id is then replayed, and the
+    /// batch never pays more than its largest total.
+    #[must_use]
+    pub fn whole_batch(mut self) -> Self {
+        self.message.whole_batch = true;
         self
     }
 
@@ -62,11 +71,33 @@ impl Payroll {
     }
 }
 
+/// What has become of a payroll's row.
+#[derive(Clone, Debug)]
+pub struct CheckedPayrollRow {
+    /// `None` if the row is still to pay.
+    pub outcome: Option<Result<Posted, Error>>,
+    /// Whether an earlier call had the row under another id.
+    pub has_new_id: bool,
+}
+
 impl Client {
+    /// Runs the checks of [`Self::send_payroll`], and changes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if the payroll would be refused.
+    pub async fn check_payroll(&self, payroll: &Payroll) -> Result<Vec<CheckedPayrollRow>, Error> {
+        let request = v1::CheckPayrollRequest { payroll: Some(payroll.message.clone()) };
+        let rows = self.read(request).await?.rows.into_iter().map(|row| CheckedPayrollRow {
+            outcome: row.outcome.as_ref().and_then(Posted::of_any_outcome),
+            has_new_id: row.has_new_id,
+        });
+        Ok(rows.collect())
+    }
+
     /// Pays each row independently and returns one result per row, in order. Retries like [`Client::send`].
     ///
     /// Every row gets [`Error::Refused`] if any row is invalid, the rows do not add up, the payer cannot cover the
-    /// rows not sent before, or a row repeats an earlier call's under a new id. An earlier call may still have paid those rows: only [`Error::Rejected`] is final. An
+    /// rows not sent before, or a new row looks like an earlier payment. An earlier call may still have paid those rows: only [`Error::Rejected`] is final. An
     /// empty payroll returns a single refusal.
     pub async fn send_payroll(&self, payroll: &Payroll) -> Vec<Result<Posted, Error>> {
         let count = payroll.message.rows.len();

@@ -51,6 +51,7 @@ mod refunds;
 mod refusal;
 mod repayment_kinds;
 mod repayments;
+pub mod repeats;
 mod requests;
 pub mod scores;
 mod security;
@@ -120,7 +121,7 @@ pub use passwords::{
     NewPassword, Password, PasswordIntent, PasswordOwner, new_password, shown_password,
 };
 pub use payments::{CODE, NewPayment, collected_charge, given_up, new_payment};
-pub use payroll::{NewPayroll, PayrollJournal, new_payroll, payroll_key, payroll_name};
+pub use payroll::{NewPayroll, PayrollRow, new_payroll, payroll_key, payroll_name, payroll_run};
 pub use posting_filter::WantedPostings;
 pub use posting_totals::Totals;
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};

@@ -1,25 +1,19 @@
 //! `paycore payroll`: a named batch of transfers from one account to many wallets 商家转账到零钱.
 //!
-//! A row's idempotency key is the batch's name and the row's id. Spreadsheets change ids, so the batch also has a `journal` in
-//! the cluster, and each run first matches its rows with the earlier ones (`plan`).
+//! The gateway keeps the batch's journal, and compares its rows with earlier payments. This command reads the file, and looks for
+//! what only its text or an older release can show (`changed_keys`).
 
-mod journal;
-mod plan;
-mod repeats;
+mod changed_keys;
 mod report;
-mod spelling;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use client::{AccountId, Client, Freshness, Money, Request};
-use import::alias_trail::AliasTrail;
-use import::history::{ClusterHistory, History, Outcome, all};
-use wire::convert::{payroll_key, payroll_name};
+use client::{AccountId, CheckedPayrollRow, Client, Error, Freshness, Money, Payroll};
+use import::history::{ClusterHistory, History, all};
+use wire::convert::payroll_name;
 use wire::limits::BATCH_REQUESTS_MAX;
 
-use self::journal::{Journal, Row};
-use self::plan::{PaidAgain, Plan, Step};
 use self::report::Report;
 use super::context::{CliContext, read_money};
 use super::payment_file::{Expected, FileRow, PaymentFile};
@@ -27,13 +21,15 @@ use super::views::{Amount, units};
 use app::Invocation;
 use app::exit::{self, Failure};
 use app::output::Screen;
-use spreadsheet::{HiddenRows, Options, plain, shown};
+use spreadsheet::{HiddenRows, Options, shown};
 
 /// Pay many wallets from one account, as a named batch
 ///
 /// Nothing is sent unless every row can be read, the rows add up to --total, and the payer has enough money. Each row is then
-/// paid or rejected on its own. Running a batch again pays only its unpaid rows, even if their order or ids have changed, and
+/// paid or rejected on its own. Running a batch again pays only the rows that its record shows as unpaid, whatever their order or ids, and
 /// all runs together never pay more than the total. To pay a rejected row, correct it and give it a new id.
+///
+/// The run pays nothing if an unpaid row looks like an earlier payment.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore payroll acc_shop examples/wages.csv --batch 2026-12 --total 9000.00 --currency CNY"
@@ -45,7 +41,7 @@ pub struct Args {
     /// CSV or .xlsx file with the columns id, account and amount; up to 8,192 rows and 16 MiB
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Name of the batch, such as 2026-12
+    /// Name of the batch, such as 2026-12. Each payment keeps it, like an order number
     #[arg(long, value_name = "NAME", value_parser = payroll_name)]
     batch: String,
     /// Amount that the rows must add up to
@@ -148,172 +144,103 @@ struct Batch<'a> {
 
 impl Batch<'_> {
     async fn pay(self) -> Result<(), Failure> {
-        let (client, batch) = (self.context.connect().await?, &self.args.batch);
+        let (client, args) = (self.context.connect().await?, self.args);
         let history = ClusterHistory::new(&client);
-        let rows = all(self.file.rows.iter().map(|row| self.resolve(&history, row))).await?;
-        let journal = Journal::read(&history, self.payer, batch).await?;
-        let ids: BTreeSet<&str> =
-            rows.iter().chain(&journal.rows).map(|row| row.id.as_str()).collect();
-        let outcome =
-            async |id| Ok((id, history.outcome(self.payer, &payroll_key(batch, id)).await?));
-        let outcomes = all(ids.into_iter().map(outcome)).await?.into_iter().collect();
-        let plan =
-            Plan::new(&rows, &journal.rows, &outcomes).map_err(|again| self.paid_again(&again))?;
-        let scope = format!("payroll {}", plain(batch));
-        let trail = AliasTrail::read(
-            &history,
-            self.context.aliases(),
-            &scope,
-            &self.args.payer,
-            self.payer,
-        )
-        .await?;
-        if let Some(trail) = trail.as_ref().filter(|_| plan.to_pay() > 0) {
-            self.check_former_payers(&history, trail, &rows).await?;
-        }
-        self.check_hidden_matches(&plan)?;
-        self.check_total(&plan, &journal)?;
-        self.check_payer(&client, plan.to_pay()).await?;
-        self.check_ids(&history, &plan, &outcomes).await?;
-        let is_begun = outcomes.values().any(|outcome| *outcome != Outcome::Unused);
-        if !is_begun {
-            self.file.titles_checked.clone().map_err(wrong_file)?;
-        }
-        self.claim_name(&history, is_begun).await?;
-        self.check_recent_payments(&history, &plan).await?;
-        Box::pin(self.claim_rows(&history, &plan)).await?;
+        let accounts = all(self.file.rows.iter().map(|row| self.resolve(&history, row))).await?;
+        self.check_currency(&client).await?;
+        self.check_former_payers(&history).await?;
+        self.check_ids_in_file(&history, &accounts).await?;
+        self.check_ids_without_journal(&history).await?;
 
-        let mut results = Vec::new();
-        if !self.args.dry_run {
-            if let Some(trail) = &trail {
-                trail.record(&history).await?;
-            }
-            if !plan.new_rows.is_empty() {
-                journal.append(&history, units(self.total.amount), &plan.new_rows).await?;
-            }
-            let request = |Step { row, id, .. }: &Step<'_>| {
-                let money = Money { amount: row.amount, ..self.total };
-                Request::transfer(self.payer, row.account, money)
-                    .with_key(payroll_key(batch, id))
-                    .with_batch(batch)
-            };
-            results = client.send_batch(&plan.steps.iter().map(request).collect::<Vec<_>>()).await;
+        let mut payroll = Payroll::new(self.payer, &args.batch, self.total).whole_batch();
+        for (row, account) in self.file.rows.iter().zip(&accounts) {
+            payroll = payroll.with_row(&row.names[0], *account, row.amount);
         }
-        self.context.screen().show(&Report::new(
-            batch,
-            &self.file,
-            self.total,
-            &plan.steps,
-            &results,
-        ))?;
+        if args.allow_repeats {
+            payroll = payroll.allowing_repeats();
+        }
+        let show = |outcomes: &[_]| {
+            let report = Report::new(args, &self.file, self.total, &accounts, outcomes);
+            self.context.screen().show(&report)
+        };
+        if args.dry_run || self.skips_hidden_rows() || self.file.titles_checked.is_err() {
+            let rows = client.check_payroll(&payroll).await.map_err(|why| self.explain(why))?;
+            self.check_hidden_matches(&rows)?;
+            if rows.iter().all(|row| row.outcome.is_none()) {
+                self.file.titles_checked.clone().map_err(wrong_file)?;
+            }
+            if args.dry_run {
+                return show(&Vec::from_iter(rows.into_iter().map(|row| row.outcome)));
+            }
+        }
+        let results = client.send_payroll(&payroll).await;
+        if let Some(Err(why)) = results.first()
+            && results.iter().all(|result| matches!(result, Err(Error::Refused { .. })))
+        {
+            return Err(self.explain(why.clone()));
+        }
+        show(&Vec::from_iter(results.iter().cloned().map(Some)))?;
         report::verdict(&results)
     }
 
-    async fn resolve(&self, history: &impl History, row: &FileRow) -> Result<Row, Failure> {
-        let [id, name] = &row.names;
-        let aliases = self.context.aliases();
+    async fn resolve(&self, history: &impl History, row: &FileRow) -> Result<AccountId, Failure> {
+        let (aliases, name) = (self.context.aliases(), &row.names[1]);
         let found = history.meaning(aliases, name).await?;
-        let account = found
+        found
             .and_then(|account| account.ok_or_else(|| aliases.unknown(name)))
-            .map_err(|why| self.file.locate(row.number, &self.file.columns[1], why))?;
-        Ok(Row { id: id.clone(), account, amount: row.amount })
+            .map_err(|why| self.file.locate(row.number, &self.file.columns[1], why))
     }
 
-    /// Keys and journals belong to the paying account, so another account under the same alias would pay every row again.
-    async fn check_former_payers(
-        &self,
-        history: &impl History,
-        trail: &AliasTrail,
-        rows: &[Row],
-    ) -> Result<(), Failure> {
-        let Args { batch, payer: alias, .. } = self.args;
-        for &former in &trail.former {
-            let journal = Journal::read(history, former, batch).await?;
-            let keys: BTreeSet<_> =
-                rows.iter().chain(&journal.rows).map(|row| payroll_key(batch, &row.id)).collect();
-            let outcomes = all(keys.iter().map(|key| history.outcome(former, key))).await?;
-            if outcomes.iter().any(|outcome| matches!(outcome, Outcome::Paid(..))) {
-                let message = format!(
-                    "batch {batch} was paid from {former}, but `{alias}` has moved to {}; nothing was paid now",
-                    self.payer
-                );
-                let hint = format!(
-                    "to finish the batch, give {former} as the payer; for other payments, use another --batch"
-                );
-                return Err(Failure::usage(message).with_hint(hint));
-            }
+    /// Says the gateway's refusal in terms of the file and the flags.
+    fn explain(&self, error: Error) -> Failure {
+        let field = match &error {
+            Error::Refused { violations, .. } => violations.first().map(|it| it.field.to_string()),
+            _ => None,
+        };
+        let failure = Failure::from(error);
+        let Some(field) = field else { return failure };
+        let text = failure.message().trim_start_matches(&format!("{field}: "));
+        let text = text.replace("set allow_repeats", "pass --allow-repeats");
+        let (cause, remedy) = text.split_once("; ").unwrap_or((&text, "correct the file"));
+        let cause = format!("{cause}; nothing was paid now");
+        if field == "amount.units_minor" {
+            return Failure::coded("INSUFFICIENT", cause).with_hint(remedy);
         }
-        Ok(())
+        let failure = Failure::usage(cause).with_hint(remedy);
+        let place = field.strip_prefix("rows[").and_then(|it| it.split_once(']')?.0.parse().ok());
+        match place.and_then(|place: usize| self.file.rows.get(place)) {
+            Some(row) => self.file.locate(row.number, &self.file.columns[1], failure),
+            None => failure,
+        }
     }
 
-    fn paid_again(&self, PaidAgain { index, earlier }: &PaidAgain<'_>) -> Failure {
-        let (account, amount) =
-            (self.context.name(earlier.account), self.amount(units(earlier.amount)));
-        let message = format!(
-            "this batch has already sent {amount} to {account}, under the id `{}`; nothing was paid now",
-            earlier.id
-        );
-        let failure = Failure::usage(message).with_hint(
-            "restore the row's amount; to pay more, add a second row for the difference",
-        );
-        self.file.locate(
-            self.file.rows.get(*index).map_or(0, |row| row.number),
-            &self.file.columns[1],
-            failure,
-        )
+    fn skips_hidden_rows(&self) -> bool {
+        self.args.format.hidden_rows == Some(HiddenRows::Skip)
     }
 
     /// With hidden rows skipped, a row that matches a paid one under another id may be a real
     /// second payment, with the first one hidden.
-    fn check_hidden_matches(&self, plan: &Plan<'_>) -> Result<(), Failure> {
-        if self.args.format.hidden_rows == Some(HiddenRows::Skip)
-            && let Some(Step { row, id, .. }) =
-                plan.steps.iter().find(|step| plain(step.id) != plain(&step.row.id))
-        {
-            let message = format!(
-                "`{}` has the account and amount of the earlier row `{id}`, which may be hidden; nothing was paid now",
-                row.id
-            );
-            return Err(Failure::usage(message)
-                .with_hint("keep the batch's earlier rows visible, with their ids"));
-        }
-        Ok(())
+    fn check_hidden_matches(&self, checked: &[CheckedPayrollRow]) -> Result<(), Failure> {
+        let mut rows = self.file.rows.iter().zip(checked);
+        let Some((row, _)) = rows.find(|(_, it)| it.has_new_id && self.skips_hidden_rows()) else {
+            return Ok(());
+        };
+        let message = format!(
+            "`{}` has the account and amount of an earlier row, which may be hidden; nothing was paid now",
+            row.names[0]
+        );
+        Err(Failure::usage(message)
+            .with_hint("keep the batch's earlier rows visible, with their ids"))
     }
 
-    fn check_total(&self, plan: &Plan<'_>, journal: &Journal) -> Result<(), Failure> {
-        let total = journal.total.max(units(self.total.amount));
-        if plan.committed <= total || plan.to_pay() == 0 {
+    async fn check_currency(&self, client: &Client) -> Result<(), Failure> {
+        let currency = client.account(self.payer, Freshness::Linearizable).await?.currency;
+        if currency == self.total.currency {
             return Ok(());
         }
-        let (batch, committed, total) =
-            (&self.args.batch, self.amount(plan.committed), self.amount(total));
-        Err(Failure::usage(format!("with its earlier runs, batch {batch} would pay {committed}, more than its total of {total}; nothing was paid now"))
-            .with_hint("to extend the batch, keep its earlier rows in the file and raise --total; for other payments, use another --batch"))
-    }
-
-    /// A rejection is final, so do not start a batch that the payer cannot afford.
-    async fn check_payer(&self, client: &Client, needed: i64) -> Result<(), Failure> {
-        let account = client.account(self.payer, Freshness::Linearizable).await?;
-        if account.currency != self.total.currency {
-            let message = format!(
-                "--currency is {}, but the payer's account is in {}",
-                self.total.currency, account.currency
-            );
-            return Err(Failure::usage(message));
-        }
-        if needed > account.available {
-            let message = format!(
-                "{} available, {} needed; nothing was sent",
-                self.amount(account.available),
-                self.amount(needed)
-            );
-            return Err(Failure::coded("INSUFFICIENT", message)
-                .with_hint("add funds, and run the same command again"));
-        }
-        Ok(())
-    }
-
-    fn amount(&self, minor: i64) -> Amount {
-        Amount::new(minor, self.total.currency)
+        Err(Failure::usage(format!(
+            "--currency is {}, but the payer's account is in {currency}",
+            self.total.currency
+        )))
     }
 }

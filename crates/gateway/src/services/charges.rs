@@ -124,6 +124,16 @@ impl Charges for Api {
         Ok(Response::new(v1::SubmitPayrollResponse { outcomes }))
     }
 
+    async fn check_payroll(
+        &self,
+        call: Request<v1::CheckPayrollRequest>,
+    ) -> Result<Response<v1::CheckPayrollResponse>, Status> {
+        let (grant, caller) = self.authorize_read(&call)?;
+        let asked = call.into_inner().payroll.unwrap_or_default();
+        let rows = self.try_payroll(&grant, &asked, &caller).await?;
+        Ok(Response::new(v1::CheckPayrollResponse { rows }))
+    }
+
     async fn get_pending_balance(
         &self,
         call: Request<v1::GetPendingBalanceRequest>,

@@ -163,7 +163,7 @@ impl Caller {
         self.moved_aliases.as_ref().is_some_and(|it| !it.is_empty() && !self.can_only_replay())
     }
 
-    pub(super) fn former_accounts(&self) -> FormerAccounts {
+    pub(crate) fn former_accounts(&self) -> FormerAccounts {
         self.moved_aliases.as_ref().map(|it| it.former_accounts()).unwrap_or_default()
     }
 

@@ -47,8 +47,9 @@ async fn each_row_is_paid_once() {
     };
     let rows = [("a", 100), ("b", 101), ("c", 60)].map(row).to_vec();
     let (payer_account, batch, amount) = (shop.clone(), "12".into(), Some(yuan(261)));
+    let (allow_repeats, whole_batch) = (true, false);
     let asked =
-        v1::SubmitPayrollRequest { payer_account, batch, amount, rows, allow_repeats: false };
+        v1::SubmitPayrollRequest { payer_account, batch, amount, rows, allow_repeats, whole_batch };
     let gateway = Endpoint::from_shared(format!("http://{}", cluster.address)).unwrap();
     let mut client = ChargesClient::new(gateway.connect_lazy());
     for _ in 0..2 {
@@ -78,7 +79,9 @@ async fn the_sdk_gives_each_row_its_result() {
     };
     assert_eq!(send(31, &[("a", 10), ("b", 20)]).await, ["INVALID_FIELD"; 2]);
     assert_eq!(send(30, &[("a", 10), ("b", 20)]).await, ["paid"; 2]);
-    assert_eq!(send(71, &[("c", 40), ("b", 21), ("a", 10)]).await, ["paid", "KEY_REUSED", "again"]);
+    assert_eq!(send(31, &[("b", 21), ("a", 10)]).await, ["KEY_REUSED", "again"]);
+    assert_eq!(send(40, &[("c", 40)]).await, ["INVALID_FIELD"], "it may be a corrected row");
+    assert_eq!(send(70, &[("c", 40), ("b", 20), ("a", 10)]).await, ["paid", "again", "again"]);
     assert_eq!((cluster.balance(&shop), cluster.balance(&lin)), (230, 71));
 }
 
@@ -124,8 +127,8 @@ async fn a_paid_row_is_not_paid_again_under_another_batch() {
     };
     assert_eq!(send("2027-03", &[10, 20], false).await.status, 200);
     assert_eq!(send("2027-3", &[10, 40], false).await.places(), ["/batch"]);
-    assert_eq!(send("March", &[20, 10], false).await.places(), ["/batch"]);
-    assert_eq!(send("bonus", &[10, 40], false).await.status, 200);
+    assert_eq!(send("March", &[40, 10], false).await.places(), ["/rows/1/account"]);
+    assert_eq!(send("bonus", &[11, 39], false).await.status, 200);
     assert_eq!(send("March", &[20, 10], true).await.status, 200);
     assert_eq!(send("March", &[20, 10], false).await.status, 200, "a replay");
     assert_eq!(cluster.balance(&lin), 111);

@@ -78,7 +78,7 @@ fn transfers(payer: AccountId, batch: &str, rows: &[v1::PayrollRow]) -> Vec<Requ
         batch: batch.to_owned(),
         amount: Some(v1::Money { currency_code: "CNY".to_owned(), units_minor }),
         rows: rows.to_vec(),
-        allow_repeats: false,
+        ..Default::default()
     };
     let payroll = new_payroll(&asked, TenantId(0).into()).expect("the payroll is valid");
     payroll.transfers.into_iter().map(|intent| intent.request).collect()

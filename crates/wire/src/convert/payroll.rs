@@ -3,13 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use ledger::{AccountId, Command, OrderId, TenantId};
-use products::bookmark::CONTENT_BYTES_MAX;
-use sha2::{Digest, Sha256};
+use ledger::{AccountId, Amount, Command, Currency, Key};
 
-use super::bookmarks::new_bookmark;
 use super::context::TenantContext;
-use super::derive::bookmark_in;
 use super::fields::Fields;
 use super::invalid;
 use super::names::key;
@@ -22,85 +18,20 @@ use crate::proto::v1;
 const NAME_BYTES_MAX: usize = 64;
 const NAME: &str = "1 to 64 bytes without spaces";
 
-/// Enough to tell the rows of one batch apart. A collision would only refuse a row.
-const CONTENT_HASH_BYTES: usize = 8;
-
 /// A valid payroll. Its lists are in the order of its rows.
 #[derive(Debug)]
 pub struct NewPayroll {
-    pub transfers: Vec<Intent>,
-    /// A hash of each row's account and amount. It is stored.
-    pub contents: Vec<String>,
-    pub journal: PayrollJournal,
-}
-
-/// The rows that calls have sent in one batch, as numbered bookmarks on the payer's shard. A line has a row's id and content.
-#[derive(Debug)]
-pub struct PayrollJournal {
-    pub tenant: TenantId,
     pub payer: AccountId,
-    pub batch: String,
+    pub currency: Currency,
+    pub rows: Vec<PayrollRow>,
+    pub transfers: Vec<Intent>,
 }
 
-impl PayrollJournal {
-    #[must_use]
-    pub fn page(&self, number: usize) -> OrderId {
-        let name = format!("{} {} {number}", self.payer, self.batch);
-        bookmark_in(b"paycore/wage", self.tenant, name.as_bytes(), self.payer.slot())
-    }
-
-    /// The requests that write rows to the pages from `first` on.
-    #[must_use]
-    pub fn append(&self, first: usize, rows: &[(&str, &str)]) -> Vec<Intent> {
-        let mut pages: Vec<String> = Vec::new();
-        for line in rows.iter().map(|(id, content)| format!("{id} {content}\n")) {
-            match pages.last_mut() {
-                Some(page) if page.len().saturating_add(line.len()) <= CONTENT_BYTES_MAX => {
-                    page.push_str(&line);
-                }
-                _ => pages.push(line),
-            }
-        }
-        let numbered = (first..).zip(pages);
-        numbered.map(|(number, page)| new_bookmark(self.tenant, self.page(number), &page)).collect()
-    }
-
-    /// The bookmark that names the payer's first batch whose name differs from this one only in case, punctuation and leading zeros.
-    #[must_use]
-    pub fn name_claim(&self) -> OrderId {
-        let letters: Vec<char> = self.batch.to_lowercase().chars().collect();
-        let kind = |c: &char| (c.is_ascii_digit(), c.is_alphanumeric());
-        let runs = letters.chunk_by(|one, next| kind(one) == kind(next));
-        let words = runs.filter(|run| run.iter().all(|c| c.is_alphanumeric()));
-        let words: Vec<String> =
-            words.map(|run| run.iter().skip_while(|c| **c == '0').collect()).collect();
-        self.claim_of(&format!("name {}", words.join(" ")))
-    }
-
-    /// The bookmarks that name the payer's first batch with a call of exactly these rows, one for each day.
-    #[must_use]
-    pub fn row_claims(&self, contents: &[String], days: impl Iterator<Item = u64>) -> Vec<OrderId> {
-        let mut sorted: Vec<&str> = contents.iter().map(String::as_str).collect();
-        sorted.sort_unstable();
-        let rows = hex::encode(Sha256::new().chain_update(sorted.concat()).finalize());
-        days.map(|day| self.claim_of(&format!("rows {rows} {day}"))).collect()
-    }
-
-    /// The request that writes this batch's name to one of those bookmarks.
-    #[must_use]
-    pub fn claim(&self, bookmark: OrderId) -> Intent {
-        new_bookmark(self.tenant, bookmark, &self.batch)
-    }
-
-    fn claim_of(&self, subject: &str) -> OrderId {
-        let name = format!("{} {subject}", self.payer);
-        bookmark_in(b"paycore/wclm", self.tenant, name.as_bytes(), self.payer.slot())
-    }
-
-    /// The ids and contents on a page.
-    pub fn rows(page: &str) -> impl Iterator<Item = (&str, &str)> {
-        page.lines().filter_map(|line| line.split_once(' '))
-    }
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PayrollRow {
+    pub key: Key,
+    pub account: AccountId,
+    pub amount: Amount,
 }
 
 /// Parses a payroll into one transfer for each row.
@@ -123,7 +54,7 @@ pub fn new_payroll(
     }
     let (debit, (total, currency)) = fields.done(payer.zip(money))?;
     let (mut transfers, mut ids, mut sum) = (Vec::new(), BTreeSet::new(), 0_u64);
-    let mut contents = Vec::new();
+    let mut rows = Vec::new();
     for (place, row) in asked.rows.iter().enumerate() {
         let mut fields = Fields::of(context);
         if payroll_name(&row.id).is_err() {
@@ -137,11 +68,10 @@ pub fn new_payroll(
         let amount = fields.amount(format!("rows[{place}].units_minor"), row.units_minor);
         let (credit, amount) = fields.done(credit.zip(amount))?;
         sum = sum.saturating_add(amount.minor());
-        let hash = Sha256::new().chain_update(credit.to_u128().to_be_bytes());
-        let hash = hash.chain_update(amount.minor().to_be_bytes()).finalize();
-        contents.push(hex::encode(hash.get(..CONTENT_HASH_BYTES).unwrap_or_default()));
+        let key = key(&payroll_key(&asked.batch, &row.id))?;
+        rows.push(PayrollRow { key, account: credit, amount });
         let transfer = Command::Transfer { debit, credit, amount, currency };
-        let transfer = intent(key(&payroll_key(&asked.batch, &row.id))?, context.tenant, transfer);
+        let transfer = intent(key, context.tenant, transfer);
         transfers.push(transfer.in_batch(&asked.batch)?);
     }
     if sum != total.minor() {
@@ -153,15 +83,19 @@ pub fn new_payroll(
             ),
         ));
     }
-    let journal =
-        PayrollJournal { tenant: context.tenant, payer: debit, batch: asked.batch.clone() };
-    Ok(NewPayroll { transfers, contents, journal })
+    Ok(NewPayroll { payer: debit, currency, rows, transfers })
 }
 
 /// The idempotency key of a row.
 #[must_use]
 pub fn payroll_key(batch: &str, id: &str) -> String {
     format!("payroll {batch} {id}")
+}
+
+/// The bookmark of one run in a batch's journal, counted from 0.
+#[must_use]
+pub fn payroll_run(payer: AccountId, batch: &str, number: usize) -> String {
+    format!("payroll/{payer}/{batch}/{number}")
 }
 
 /// Validates a batch's name or a row's id. Spaces are forbidden, so that different pairs never give

@@ -20,11 +20,13 @@ import (
 var rules = map[string]string{
 	"Audit":             "longRead",
 	"BatchListPostings": "read",
+	"CheckPayroll":      "read",
 	"CheckTransaction":  "read",
 	"DivideFeed":        "read",
 	"ExportPostings":    "read",
 	"FindPayee":         "read",
 	"GetBookmark":       "read",
+	"GetImportSecret":   "read",
 	"LookupProgress":    "read",
 	// These have their keys further inside, or derive them from a name.
 	"BatchOpenScores":   "repeatable",

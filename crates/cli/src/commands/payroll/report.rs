@@ -2,12 +2,11 @@
 
 use app::exit::Failure;
 use app::output::{Paint, Show};
-use client::{Error, Money, Posted};
-use import::history::Outcome;
+use client::{AccountId, Error, Money, Posted};
 use serde::Serialize;
 
-use super::plan::Step;
-use crate::commands::payment_file::PaymentFile;
+use super::Args;
+use crate::commands::payment_file::{FileRow, PaymentFile};
 use crate::commands::views::{Amount, units};
 
 const PAID: &str = "paid";
@@ -40,57 +39,55 @@ struct RowView {
     outcome: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     transfer: Option<String>,
-    /// The row's id in an earlier run, if it has changed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    earlier_id: Option<String>,
 }
 
 impl Report {
-    /// A dry run has no `results`.
+    /// Only a dry run has rows without a result.
     pub(super) fn new(
-        batch: &str,
+        args: &Args,
         file: &PaymentFile,
         total: Money,
-        steps: &[Step<'_>],
-        results: &[Result<Posted, Error>],
+        accounts: &[AccountId],
+        results: &[Option<Result<Posted, Error>>],
     ) -> Self {
-        let view = |(index, step): (usize, &Step<'_>)| {
-            let (outcome, transfer) = match (results.get(index), step.outcome) {
-                (Some(Ok(posted)), _) => {
-                    (if posted.replayed { PAID_BEFORE } else { PAID }, Some(posted.transfer))
+        let view = |row: &FileRow, account: &AccountId, result: &Option<Result<Posted, Error>>| {
+            let outcome = match result {
+                Some(Ok(posted)) if posted.replayed || args.dry_run => PAID_BEFORE,
+                Some(Ok(_)) => PAID,
+                Some(Err(Error::Rejected { code, .. })) if args.dry_run && code != "KEY_REUSED" => {
+                    "rejected before"
                 }
-                (Some(Err(Error::Unreadable(_))), _) => ("OUTCOME_UNKNOWN", None),
-                (Some(Err(why)), _) => (why.code().unwrap_or("not sent"), None),
-                (None, _) if step.is_changed => ("KEY_REUSED", None),
-                (None, Outcome::Paid(transfer, _)) => (PAID_BEFORE, Some(transfer)),
-                (None, Outcome::Rejected) => ("rejected before", None),
-                (None, Outcome::Unused) => (TO_PAY, None),
+                Some(Err(Error::Unreadable(_))) => "OUTCOME_UNKNOWN",
+                Some(Err(why)) => why.code().unwrap_or("not sent"),
+                None => TO_PAY,
             };
             RowView {
-                id: step.row.id.clone(),
-                account: step.row.account.to_string(),
-                amount: Amount::new(units(step.row.amount), total.currency),
+                id: row.names[0].clone(),
+                account: account.to_string(),
+                amount: Amount::new(units(row.amount), total.currency),
                 outcome: outcome.to_owned(),
-                transfer: transfer.map(|transfer| transfer.to_string()),
-                earlier_id: (step.id != step.row.id).then(|| step.id.to_owned()),
+                transfer: result.iter().flatten().next().map(|it| it.transfer.to_string()),
             }
         };
-        let rows: Vec<RowView> = steps.iter().enumerate().map(view).collect();
+        let rows = file.rows.iter().zip(accounts).zip(results);
+        let rows: Vec<_> =
+            rows.map(|((row, account), result)| view(row, account, result)).collect();
         let sum = |outcomes: &[&str]| {
-            let chosen = steps
+            let chosen = file
+                .rows
                 .iter()
                 .zip(&rows)
                 .filter(|(_, view)| outcomes.contains(&view.outcome.as_str()));
             Amount::new(
-                chosen.map(|(step, _)| units(step.row.amount)).fold(0, i64::saturating_add),
+                chosen.map(|(row, _)| units(row.amount)).fold(0, i64::saturating_add),
                 total.currency,
             )
         };
         Self {
-            batch: batch.to_owned(),
+            batch: args.batch.clone(),
             detected: file.detected.clone(),
             skipped_rows: file.zero_rows.clone(),
-            dry_run: results.is_empty(),
+            dry_run: args.dry_run,
             total: Amount::new(units(total.amount), total.currency),
             paid: sum(&[PAID, PAID_BEFORE]),
             paid_now: sum(&[PAID]),
@@ -105,10 +102,8 @@ impl Show for Report {
     fn text(&self, paint: Paint) -> String {
         let Self { total, paid, paid_now, paid_before, to_pay, .. } = self;
         let mut text = format!("read as {}\n", self.detected);
-        for RowView { id, account, amount, outcome, earlier_id, .. } in &self.rows {
-            let earlier =
-                earlier_id.as_ref().map(|id| format!(" (as id {id})")).unwrap_or_default();
-            text.push_str(&format!("{id}  {account}  {amount}  {outcome}{earlier}\n"));
+        for RowView { id, account, amount, outcome, .. } in &self.rows {
+            text.push_str(&format!("{id}  {account}  {amount}  {outcome}\n"));
         }
         let batch = paint.bold(&self.batch);
         if self.dry_run {

@@ -1,131 +1,160 @@
-//! Catches a row that comes back under a new id, which would be a new key.
+//! The journal of a batch: every row that any call set out to pay, kept as bookmarks.
 //!
-//! A call adds its rows to the batch's journal before it sends them. A page is written once, so of two calls that have read
-//! the same pages, one finds the next page taken, and checks again.
-
-use std::collections::{BTreeMap, BTreeSet};
+//! A call writes its new rows before it sends them. Runs are numbered and a bookmark is written once, so of two calls that read the
+//! same journal, only one can add to it.
+//!
+//! A line is `KEY:ACCOUNT AMOUNT`, because an id may name a person and a bookmark is never erased. Below
+//! [`Feature::PrivateFileRecords`] it is `ID ACCOUNT AMOUNT`. The command of release 0.5.0 reads only that form, and stops at the other.
 
 use futures::future::try_join_all;
-use ledger::{OrderId, ScopedKey};
-use products::bookmark;
-use runtime::Instant;
-use tonic::{Code, Status};
-use wire::convert::{self, NewPayroll, PayrollJournal, Refusal, invalid, payroll_key};
-use wire::proto::v1;
+use ledger::{Amount, Feature, Key};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use tonic::Status;
+use wire::convert::{self, PayrollRow, Refusal, invalid, payroll_key};
+use wire::{Failure, status};
 
-use super::AT_ONCE;
-use crate::api::{Api, refused};
-use crate::reads::ReadOptions;
+use super::checks::{AT_ONCE, Checks};
+use crate::api::refused;
+use crate::reads::read;
 
-/// Every call reads them all. A call takes at least one, and a page holds 37 rows or more.
-const PAGES_MAX: usize = 2_000;
+/// Rows in one bookmark. A row takes at most 119 of its 3,072 bytes.
+const PAGE_ROWS: usize = 25;
 
-impl Api {
-    pub(super) async fn record_rows(
-        &self,
-        asked: &v1::SubmitPayrollRequest,
-        payroll: &NewPayroll,
-        deadline: Instant,
-    ) -> Result<(), Status> {
-        if asked.allow_repeats {
-            return Ok(());
-        }
-        let rows = asked.rows.iter().zip(&payroll.contents);
-        let rows: Vec<_> = rows.map(|(row, content)| (row.id.as_str(), content.as_str())).collect();
-        let mut pages = Vec::new();
-        // Each round reads at least one more page.
-        for _ in 0..=PAGES_MAX {
-            self.read_pages(&payroll.journal, &mut pages, deadline).await?;
-            let earlier: BTreeSet<_> =
-                pages.iter().flat_map(|it| PayrollJournal::rows(it)).collect();
-            self.check_new_ids(payroll, &rows, &earlier, deadline).await?;
-            let new: Vec<_> = rows.iter().copied().filter(|row| !earlier.contains(row)).collect();
-            let writes = payroll.journal.append(pages.len(), &new);
-            if pages.len().saturating_add(writes.len()) > PAGES_MAX {
-                break;
-            }
-            let writes: Vec<_> =
-                writes.into_iter().map(|page| self.writer.write_once(page, deadline)).collect();
-            if try_join_all(writes).await?.iter().all(Option::is_some) {
-                return Ok(());
-            }
-        }
-        let expected = "another batch for the new rows, or set allow_repeats";
-        let why = invalid::text(&asked.batch, "has too many parts to compare", expected);
-        Err(refused(Refusal::field("batch", why)))
+/// Every call reads them all.
+const PAGES_MAX: usize = 8_000;
+
+/// The bookmark of one run. Its rows are in `parts` pages, which are named after their digest.
+#[derive(Serialize, Deserialize)]
+struct Run {
+    total_minor: u64,
+    digest: String,
+    parts: usize,
+}
+
+impl Run {
+    fn page_names(&self) -> Vec<String> {
+        (0..self.parts).map(|page| format!("payroll/rows/{}/{page}", self.digest)).collect()
     }
+}
 
-    /// Reads on until a page is missing.
-    pub(super) async fn read_pages(
-        &self,
-        journal: &PayrollJournal,
-        pages: &mut Vec<String>,
-        deadline: Instant,
-    ) -> Result<(), Status> {
-        while pages.len() < PAGES_MAX {
-            let numbers = (pages.len()..).take(pages.len().clamp(1, AT_ONCE));
-            let reads: Vec<_> =
-                numbers.map(|it| self.read_bookmark(journal, journal.page(it), deadline)).collect();
-            for page in try_join_all(reads).await? {
-                let Some(page) = page else { return Ok(()) };
-                pages.push(page);
-            }
-        }
-        Ok(())
-    }
+#[derive(Default)]
+pub(super) struct Journal {
+    pub(super) runs: usize,
+    pages: usize,
+    /// The most that the batch may pay, in minor units.
+    pub(super) total: u64,
+    pub(super) rows: Vec<PayrollRow>,
+}
 
-    pub(super) async fn read_bookmark(
-        &self,
-        journal: &PayrollJournal,
-        id: OrderId,
-        deadline: Instant,
-    ) -> Result<Option<String>, Status> {
-        let options = ReadOptions::fresh(deadline);
-        match self.reads.order(journal.tenant.into(), id, options).await {
-            Ok((order, ..)) => Ok(bookmark::content(&order.body).map(str::to_owned)),
-            Err(status) if status.code() == Code::NotFound => Ok(None),
-            Err(status) => Err(status),
-        }
-    }
-
-    /// Refuses a new id with the content of an earlier one that this call lacks. That one counts until it is rejected, because it
-    /// may be in flight.
-    async fn check_new_ids(
-        &self,
-        payroll: &NewPayroll,
-        rows: &[(&str, &str)],
-        earlier: &BTreeSet<(&str, &str)>,
-        deadline: Instant,
-    ) -> Result<(), Status> {
-        let known: BTreeSet<&str> = earlier.iter().map(|(id, _)| *id).collect();
-        let own: BTreeSet<&str> = rows.iter().map(|(id, _)| *id).collect();
-        let mut lacking: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for &(id, content) in earlier {
-            if !own.contains(id) {
-                lacking.entry(content).or_default().push(id);
-            }
-        }
-        for (place, (&(id, content), transfer)) in rows.iter().zip(&payroll.transfers).enumerate() {
-            let Some(others) = lacking.get_mut(content).filter(|_| !known.contains(id)) else {
-                continue;
-            };
-            let own_key = transfer.request.scoped_key();
-            while let Some(&other) = others.last() {
-                let key = convert::key(&payroll_key(&payroll.journal.batch, other));
-                let key = ScopedKey { key: key.map_err(refused)?, ..own_key };
-                let reply = self.reads.find_reply(&key, deadline).await?;
-                if reply.and_then(|it| it.answer()).is_some_and(|it| it.outcome.is_err()) {
-                    others.pop();
-                } else if self.reads.is_known(&own_key, deadline).await? {
+impl Checks<'_> {
+    pub(super) async fn read_journal(&self) -> Result<Journal, Status> {
+        let mut journal = Journal::default();
+        loop {
+            let numbers = (journal.runs..).take(journal.runs.clamp(1, AT_ONCE));
+            let names: Vec<_> = numbers.map(|number| self.run_name(number)).collect();
+            let (mut pages, mut is_whole) = (Vec::new(), false);
+            for text in self.read_all(&names).await? {
+                let Some(text) = text else {
+                    is_whole = true;
                     break;
-                } else {
-                    let cause = format!("has the account and amount of the batch's row `{other}`");
-                    let expected = "that id, or set allow_repeats for a second payment";
-                    let why = invalid::text(id, &cause, expected);
-                    return Err(refused(Refusal::field(format!("rows[{place}].id"), why)));
+                };
+                let run: Run = read(serde_json::from_str(&text).ok())?;
+                journal.runs = journal.runs.saturating_add(1);
+                journal.pages = self.add_pages(journal.pages, run.parts)?;
+                journal.total = journal.total.max(run.total_minor);
+                pages.extend(run.page_names());
+            }
+            for page in self.read_all(&pages).await? {
+                for line in read(page)?.lines() {
+                    journal.rows.push(read(self.parse(line))?);
                 }
             }
+            if is_whole {
+                return Ok(journal);
+            }
         }
-        Ok(())
     }
+
+    /// Adds a run with the call's rows at these places.
+    pub(super) async fn append(&self, journal: &Journal, places: &[usize]) -> Result<(), Status> {
+        let slots = [self.payroll.payer.slot()];
+        let hides_ids =
+            self.api.reads.has(Feature::PrivateFileRecords, &slots, self.deadline).await?;
+        let (run, pages) = self.new_run(journal, places, hides_ids);
+        self.add_pages(journal.pages, run.parts)?;
+        let writes = run.page_names().into_iter().zip(pages);
+        let writes: Vec<_> = writes.map(|(name, page)| self.write(name, page)).collect();
+        try_join_all(writes).await?;
+        let content = serde_json::json!(run).to_string();
+        if self.write(self.run_name(journal.runs), content).await? {
+            Ok(())
+        } else {
+            Err(changed())
+        }
+    }
+
+    /// Fails with a retryable error if another call has added to the journal since it was read.
+    pub(super) async fn check_unchanged(&self, journal: &Journal) -> Result<(), Status> {
+        self.read(&self.run_name(journal.runs)).await?.map_or(Ok(()), |_| Err(changed()))
+    }
+
+    fn new_run(&self, journal: &Journal, places: &[usize], hides_ids: bool) -> (Run, Vec<String>) {
+        let (mut lines, mut sum) = (Vec::new(), journal.total);
+        for place in places {
+            let row = self.payroll.rows.get(*place).zip(self.asked.rows.get(*place));
+            let Some((PayrollRow { key, account, amount }, asked)) = row else { continue };
+            sum = sum.saturating_add(amount.minor());
+            lines.push(if hides_ids {
+                format!("{:032x}:{account} {}\n", key.to_u128(), amount.minor())
+            } else {
+                format!("{} {account} {}\n", asked.id, amount.minor())
+            });
+        }
+        let pages: Vec<String> = lines.chunks(PAGE_ROWS).map(<[String]>::concat).collect();
+        let digest = hex::encode(Sha256::digest(pages.concat()));
+        // A part raises the batch's total by what it adds.
+        let total_minor = if self.asked.whole_batch { self.total() } else { sum };
+        (Run { total_minor, digest, parts: pages.len() }, pages)
+    }
+
+    fn parse(&self, line: &str) -> Option<PayrollRow> {
+        let (name, amount) = line.rsplit_once(' ')?;
+        let (key, account) = if let Some((id, account)) = name.split_once(' ') {
+            (convert::key(&payroll_key(&self.asked.batch, id)).ok()?, account)
+        } else {
+            let (key, account) = name.split_once(':')?;
+            (Key::from_u128(u128::from_str_radix(key, 16).ok()?), account)
+        };
+        let amount = Amount::from_minor(amount.parse().ok()?).ok()?;
+        Some(PayrollRow { key, account: account.parse().ok()?, amount })
+    }
+
+    fn add_pages(&self, pages: usize, more: usize) -> Result<usize, Status> {
+        Some(pages.saturating_add(more.max(1))).filter(|sum| *sum <= PAGES_MAX).ok_or_else(|| {
+            let (batch, expected) = (&self.asked.batch, "another batch for the new rows");
+            let why = invalid::text(batch, "has too many rows to compare", expected);
+            refused(Refusal::field("batch", why))
+        })
+    }
+
+    fn run_name(&self, number: usize) -> String {
+        convert::payroll_run(self.payroll.payer, &self.asked.batch, number)
+    }
+
+    async fn read_all(&self, names: &[String]) -> Result<Vec<Option<String>>, Status> {
+        let mut found = Vec::new();
+        for names in names.chunks(AT_ONCE) {
+            let mut reads = Vec::new();
+            for name in names {
+                reads.push(self.read(name));
+            }
+            found.extend(try_join_all(reads).await?);
+        }
+        Ok(found)
+    }
+}
+
+fn changed() -> Status {
+    status::failure_because(Failure::Overloaded, "another call has just changed this batch")
 }

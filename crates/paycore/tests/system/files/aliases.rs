@@ -159,7 +159,7 @@ fn a_paid_file_is_not_paid_again_after_the_payers_alias_has_moved() {
     home.import("--allow-repeats");
     home.move_alias("acc_firm", "acc_new");
     home.write("in.csv", "id,account,amount\n2,acc_b,7\n1,acc_a,5\n");
-    home.fails(&payroll, 64, &["has moved", old.as_str()]);
+    home.fails(&payroll, 64, &["use that payer", old.as_str()]);
     home.fails(IMPORT, 2, &["has moved", old.as_str()]);
     home.json(&payroll.replace("acc_firm", &old));
     assert_eq!(home.balances(), [1_000, 1_400, 0]);

@@ -2,6 +2,8 @@
 
 use std::process::Stdio;
 
+use client::{AccountId, Amount, Client, Currency, Money, Payroll, TenantId};
+
 use super::Workspace;
 use super::saved::{gb18030, utf16};
 
@@ -20,7 +22,7 @@ fn a_batch_pays_no_account_again_and_never_more_than_its_total() {
         assert_eq!(home.balances(), [3_000, 2_000, 0]);
         assert_eq!([&report["paid_now"]["amount"], &report["paid_before"]["amount"]], [0, 5_000]);
     }
-    home.fails(&payroll(&home, "1,acc_a,30\n2,acc_b,25", 55), 64, &["row 3", "id `02`"]);
+    home.fails(&payroll(&home, "1,acc_a,30\n2,acc_b,25", 55), 64, &["row 3", "under another id"]);
     home.fails(&payroll(&home, "1,acc_a,30\n3,acc_c,20", 50), 64, &["¥70.00", "total of ¥50.00"]);
 
     let dry_run =
@@ -74,17 +76,18 @@ fn runs_at_the_same_time_pay_a_batch_once() {
 }
 
 #[test]
-fn two_batches_at_the_same_time_pay_a_file_once() {
+fn two_batches_at_the_same_time_pay_their_common_row_once() {
     let home = Workspace::start();
     home.open_accounts();
-    let words = payroll(&home, "1,acc_a,30\n2,acc_b,20", 50);
-    let start = |batch: &str| {
-        let words = words.replace("march", batch);
+    let start = |(batch, rows): (&str, &str)| {
+        home.write(batch, format!("id,account,amount\n{rows}\n"));
+        let words = format!("payroll acc_firm {batch} --batch {batch} --total 50 --currency CNY");
         home.0.command(&words).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
     };
-    let paid = ["bonus", "bonus-jan"].map(start).map(|mut run| run.wait().unwrap().success());
+    let batches = [("bonus", "1,acc_a,30\n2,acc_b,20"), ("prize", "1,acc_a,30\n2,acc_c,20")];
+    let paid = batches.map(start).map(|mut run| run.wait().unwrap().success());
     assert_ne!(paid[0], paid[1]);
-    assert_eq!(home.balances(), [3_000, 2_000, 0]);
+    assert_eq!(home.balance("acc_a"), 3_000);
 }
 
 #[test]
@@ -120,7 +123,7 @@ fn another_spelling_of_a_batch_or_an_id_pays_nothing() {
     home.fails(&payroll(&home, "1,acc_a,30", 30), 64, &["without a journal", "`001`"]);
     home.fails(&payroll(&home, "001,acc_a,30\n1,acc_a,30", 60), 64, &["row 3", "`001`"]);
     home.json(&payroll(&home, "001,acc_a,30", 30));
-    home.fails(&words.replace("march", "March"), 64, &["--batch march"]);
+    home.fails(&words.replace("march", "March"), 64, &["use `march`"]);
     home.json(&words.replace("march", "april --allow-repeats"));
     assert_eq!(home.balance("acc_a"), 6_000);
 }
@@ -137,4 +140,55 @@ fn another_batch_name_does_not_pay_a_row_again() {
     home.json("transfer acc_firm acc_c 9 --currency CNY");
     home.fails(&renamed("9,acc_c,9", 9).replace("2027-03", "bonus"), 64, &["another transfer"]);
     assert_eq!(home.balances(), [3_000, 4_100, 1_400]);
+}
+
+#[test]
+fn a_batch_is_not_paid_again_from_another_account() {
+    let home = Workspace::start();
+    home.open_accounts();
+    let words = payroll(&home, "1,acc_a,30\n2,acc_b,20", 50);
+    home.json(&words);
+    home.json("account open --currency CNY --opening 100 --alias acc_branch");
+    let from_branch = words.replace("acc_firm", "acc_branch");
+    home.fails(&from_branch, 64, &["row 2", "has paid the row from"]);
+    payroll(&home, "1,acc_c,30\n2,acc_b,19\n3,acc_a,1", 50);
+    home.json(&from_branch);
+    assert_eq!(home.balances(), [3_100, 3_900, 3_000], "another employer may use the name");
+}
+
+/// The payer's newest page does not reach back to the payment, so the payee's statement shows it.
+#[test]
+fn a_call_is_compared_with_the_commands_runs_however_busy_the_payer_is() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.json(&payroll(&home, "001,acc_a,30\n002,acc_b,20", 50));
+    let [firm, a, b, c] = ["acc_firm", "acc_a", "acc_b", "acc_c"].map(|name| {
+        let account = home.json(&format!("account show {name}"));
+        account["account"].as_str().unwrap().parse::<AccountId>().unwrap()
+    });
+    let call = |batch: &str, rows: Vec<(AccountId, u64)>| {
+        let total = Money::minor(rows.iter().map(|row| row.1).sum(), Currency::CNY).unwrap();
+        rows.into_iter().zip(1..).fold(Payroll::new(firm, batch, total), |all, ((to, fen), id)| {
+            all.with_row(format!("{id}"), to, Amount::from_minor(fen).unwrap())
+        })
+    };
+    let command = home.0.command("payroll");
+    let tenant = command.get_envs().find(|(name, _)| *name == "PAYCORE__CLIENT__TENANT");
+    let tenant = tenant.unwrap().1.unwrap().to_str().unwrap().parse().unwrap();
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let client = Client::connect(format!("http://{}", home.0.endpoint)).await.unwrap();
+        let client = client.for_tenant(TenantId(tenant));
+        let cents = client.send_payroll(&call("cents", vec![(c, 1); 1_100])).await;
+        assert!(cents.iter().all(Result::is_ok));
+        for (batch, rows, cause) in [
+            ("march", vec![(a, 3_000)], "under another id"),
+            ("march", vec![(a, 3_100)], "under another id"),
+            ("March", vec![(a, 1)], "another spelling"),
+            ("march-fixed", vec![(a, 3_100), (b, 2_000)], "batch `march` paid"),
+        ] {
+            let why = client.send_payroll(&call(batch, rows)).await.remove(0).unwrap_err();
+            assert!(why.to_string().contains(cause), "{batch}: {why}");
+        }
+    });
+    assert_eq!(home.balances(), [3_000, 2_000, 1_100]);
 }

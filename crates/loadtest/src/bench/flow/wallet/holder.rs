@@ -238,6 +238,7 @@ impl Holder {
             rows: operation.rows().map(row).into(),
             // Random rows can equal those of an earlier batch.
             allow_repeats: true,
+            whole_batch: false,
         };
         let BatchAnswer { outcomes } = self.ask(PAYROLL, &payroll).await?;
         let heard: Vec<AttemptResult> = outcomes.into_iter().map(AttemptResult::from).collect();

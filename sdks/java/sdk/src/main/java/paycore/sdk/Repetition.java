@@ -21,7 +21,7 @@ enum Repetition {
   static final String KEY_FIELD = "idempotency_key";
 
   private static final List<String> READ_VERBS = List.of("Get", "List", "BatchList", "Find", "Export", "Lookup");
-  private static final Set<String> OTHER_READS = Set.of("Audit", "CheckTransaction", "CreatePaymentCode", "DivideFeed");
+  private static final Set<String> OTHER_READS = Set.of("Audit", "CheckPayroll", "CheckTransaction", "CreatePaymentCode", "DivideFeed");
   private static final Set<String> BATCHES = Set.of("SubmitBatch", "SubmitPayroll", "SubmitCreditBatch", "BatchOpenScores");
   private static final Set<String> IDEMPOTENT_WRITES =
       Set.of("SendSigned", "CreateBookmark", "ImportLoan", "MoveLeader", "DrainNode", "UndrainNode");

@@ -1,0 +1,97 @@
+//! Catches a batch that comes back in another spelling, or from another payer. Either gives every row a new key.
+
+use sha2::{Digest, Sha256};
+use tonic::Status;
+use wire::convert::repeats::RECENT_MS;
+use wire::convert::{Refusal, invalid, read_time};
+
+use super::checks::Checks;
+use super::plan::Plan;
+use crate::api::refused;
+
+impl Checks<'_> {
+    /// Records the batch's spelling, and its payer. A second bookmark says that the name has more payers than the first.
+    pub(super) async fn claim_name(&self) -> Result<(), Status> {
+        self.write(self.spelling_name(), self.asked.batch.clone()).await?;
+        if !self.write(self.payers_name("first"), self.payroll.payer.to_string()).await? {
+            self.write(self.payers_name("more"), String::new()).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn check_spelling(&self, is_begun: bool) -> Result<(), Status> {
+        if is_begun {
+            return Ok(());
+        }
+        let batch = &self.asked.batch;
+        for name in [self.spelling_name(), self.released_spelling_name()] {
+            if let Some(earlier) = self.read(&name).await?.filter(|earlier| earlier != batch) {
+                let cause = "is another spelling of an earlier batch";
+                let expected = format!("`{earlier}` to continue it, or a clearly different name");
+                let why = invalid::text(batch, cause, expected);
+                return Err(refused(Refusal::field("batch", why)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Many employers call a batch `2027-03`, so only the payees' statements tell whether it is the same one.
+    pub(super) async fn check_other_payers(&self, plan: &Plan) -> Result<(), Status> {
+        let name = self.payers_name("first");
+        let first = self.api.bookmark(self.grant.tenant, &name, self.deadline).await?;
+        let Some(since) = first.create_time.as_ref().and_then(read_time) else { return Ok(()) };
+        if first.content == Some(self.payroll.payer.to_string())
+            && self.read(&self.payers_name("more")).await?.is_none()
+        {
+            return Ok(());
+        }
+        let (unpaid, own) = (self.unpaid(plan), plain(&self.asked.batch));
+        let received = self.received(&unpaid, since.minus_ms(RECENT_MS)).await?;
+        if received.is_too_long && !self.asked.allow_repeats {
+            return Err(self.too_busy());
+        }
+        let mut alike = received.payments.iter().filter(|(_, payment)| {
+            payment.counter != self.payroll.payer
+                && !payment.batch.is_empty()
+                && plain(&payment.batch) == own
+        });
+        let Some((place, payment)) = alike.next() else { return Ok(()) };
+        let why = format!(
+            "this batch has paid the row from {}; to finish it, use that payer; for other payments, use another batch",
+            payment.counter
+        );
+        Err(refused(Refusal::field(format!("rows[{place}].account"), why)))
+    }
+
+    fn spelling_name(&self) -> String {
+        format!("payroll/spelling/{}/{}", self.payroll.payer, hash(&plain(&self.asked.batch)))
+    }
+
+    /// Where the command of release 0.5.0 recorded the spelling.
+    fn released_spelling_name(&self) -> String {
+        let mut name = self.asked.batch.to_uppercase();
+        if name.bytes().all(|byte| byte.is_ascii_digit()) {
+            name = format!("{:0>1}", name.trim_start_matches('0'));
+        }
+        format!("payroll/name/{}/{}", self.payroll.payer, hash(&name))
+    }
+
+    fn payers_name(&self, kind: &str) -> String {
+        format!("payroll/payers/{}/{kind}", hash(&plain(&self.asked.batch)))
+    }
+}
+
+/// A name's words and numbers, without case, punctuation or leading zeros.
+fn plain(name: &str) -> String {
+    let letters: Vec<char> = name.to_lowercase().chars().collect();
+    let kind = |it: &char| (it.is_ascii_digit(), it.is_alphanumeric());
+    let runs = letters.chunk_by(|one, next| kind(one) == kind(next));
+    let words = runs.filter(|run| run.iter().all(|it| it.is_alphanumeric()));
+    let words: Vec<String> =
+        words.map(|run| run.iter().skip_while(|it| **it == '0').collect()).collect();
+    words.join(" ")
+}
+
+fn hash(text: &str) -> String {
+    hex::encode(Sha256::digest(text))
+}
