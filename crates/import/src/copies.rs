@@ -19,7 +19,8 @@ impl Import {
     ) -> Result<(), Failure> {
         let label =
             if let OnPaid::PayAgain(label) = &self.job.on_paid { label.as_str() } else { "" };
-        let name = format!("import/rows/{:032x}", digest(plan, label)?);
+        let name =
+            format!("import/rows/{:032x}", digest(plan, &format!("{}{label}", self.secret))?);
         if plan.rows.count() == 0
             || history.write(&name, &self.map.namespace).await? == Written::Stored
             || is_accepted
@@ -40,7 +41,7 @@ impl Import {
 }
 
 /// A hash of the rows in any order. The ids of new accounts depend on the namespace, so their names stand for them.
-fn digest(plan: &mut Plan, label: &str) -> Result<u128, Failure> {
+fn digest(plan: &mut Plan, salt: &str) -> Result<u128, Failure> {
     let Plan { rows, accounts, reading, .. } = plan;
     let name =
         |id: AccountId| accounts.get(&id).map_or_else(|| id.to_string(), |it| it.name.clone());
@@ -54,7 +55,7 @@ fn digest(plan: &mut Plan, label: &str) -> Result<u128, Failure> {
             wire::convert::value_date_text(row.value_date),
         ];
         let hash = Sha256::new().chain_update(row.amount.minor().to_be_bytes());
-        let hash = hash.chain_update(reading.currency.code()).chain_update(label);
+        let hash = hash.chain_update(reading.currency.code()).chain_update(salt);
         let hash = texts.iter().fold(hash, |hash, text| hash.chain_update([0]).chain_update(text));
         let hash: [u8; 32] = hash.finalize().into();
         sum = sum.wrapping_add(hash.first_chunk().copied().map_or(0, u128::from_be_bytes));

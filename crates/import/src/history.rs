@@ -7,10 +7,11 @@ use app::context::{Aliases, Meaning};
 use app::exit::Failure;
 use client::{AccountId, Client, Error, Posted, Time, TransferId};
 use futures::{StreamExt, TryStreamExt, stream};
-use ledger::{Annotation, BATCH_KEY, ValueDate};
+use ledger::Annotation;
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
+use wire::convert::repeats::{PastPayment, PaymentScan};
 use wire::limits::{BATCH_ACCOUNTS_MAX, PROGRESS_LOOKUPS_MAX};
 use wire::proto::v1;
 
@@ -23,15 +24,6 @@ const CALLS_MAX: usize = 64;
 /// How long a call is retried. It covers an election, and a transfer that is pending between shards.
 const RETRY_MAX: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-
-/// The largest page of a statement.
-pub(crate) const PAGE_POSTINGS: usize = 1_000;
-
-/// Wages repeat, so only a recent payment is in doubt. A weekly payroll passes even if a holiday moves it.
-pub const RECENT_MS: u64 = 5 * 24 * 60 * 60 * 1_000;
-
-/// A payer's newest postings among which a recent payment is looked for: twelve full payrolls.
-pub const RECENT_POSTINGS_MAX: usize = 100_000;
 
 /// The outcome of a transfer's idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,35 +57,12 @@ pub struct Period {
     pub until: Option<Time>,
 }
 
-/// A payment to an account that was neither returned nor reversed.
-#[derive(Clone, Debug)]
-pub struct Debit {
-    pub payee: AccountId,
-    pub minor: u64,
-    pub at: Time,
-    pub value_date: Option<ValueDate>,
-    /// The name that an import or a payroll gave it, or empty.
-    pub batch: String,
-}
-
-impl Debit {
-    fn read(mut posting: v1::Posting, minor: u64) -> Option<Self> {
-        Some(Self {
-            payee: posting.counter_account.strip_prefix("accounts/")?.parse().ok()?,
-            minor,
-            at: wire::convert::read_time(posting.post_time.as_ref()?)?,
-            value_date: posting.value_date.parse().ok(),
-            batch: posting.metadata.remove(BATCH_KEY).unwrap_or_default(),
-        })
-    }
-}
-
-#[derive(Debug)]
-pub struct Statement {
-    /// Newest first.
-    pub debits: Vec<Debit>,
-    /// Whether it reaches back to the start of its period.
-    pub is_whole: bool,
+/// How far a statement has been read, from its newest posting on.
+#[derive(Debug, Default)]
+pub struct Cursor {
+    token: String,
+    scan: PaymentScan,
+    pub(crate) is_at_end: bool,
 }
 
 /// The calling tenant's view of the cluster.
@@ -108,13 +77,13 @@ pub trait History {
     /// Filters the accounts down to those that exist and belong to the tenant.
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
 
-    /// The debits among the payer's last `postings_max` postings of a period, which is rounded up to whole pages.
+    /// The debits in the next page of the payer's statement.
     async fn debits(
         &self,
         payer: AccountId,
         period: Period,
-        postings_max: usize,
-    ) -> Result<Statement, Failure>;
+        cursor: &mut Cursor,
+    ) -> Result<Vec<PastPayment>, Failure>;
 
     /// Resolves an id or an alias.
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure>;
@@ -123,6 +92,9 @@ pub trait History {
 
     /// Writes a bookmark, unless it exists.
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure>;
+
+    /// The tenant's secret for the hashes of new namespaces, or an empty text.
+    async fn secret(&self) -> Result<String, Failure>;
 
     /// The tenant's number.
     async fn tenant(&self) -> Result<u32, Failure>;
@@ -206,41 +178,28 @@ impl History for ClusterHistory<'_> {
         &self,
         payer: AccountId,
         Period { since, until }: Period,
-        postings_max: usize,
-    ) -> Result<Statement, Failure> {
-        let mut request = v1::ListPostingsRequest {
+        cursor: &mut Cursor,
+    ) -> Result<Vec<PastPayment>, Failure> {
+        let request = v1::ListPostingsRequest {
             parent: payer.to_string(),
             page_size: i32::MAX,
+            page_token: std::mem::take(&mut cursor.token),
             since_time: since.map(wire::convert::timestamp),
             until_time: until.map(wire::convert::timestamp),
             ..Default::default()
         };
-        let (mut debits, mut undone) = (Vec::new(), BTreeSet::new());
-        for _ in 0..postings_max.div_ceil(PAGE_POSTINGS) {
-            let page = match self.retry(|| self.client.page(request.clone())).await {
-                // An unknown or inaccessible payer is reported later, with its payments.
-                Err(Error::Rejected { .. } | Error::Refused { .. }) if debits.is_empty() => {
-                    v1::ListPostingsResponse::default()
-                }
-                page => page?,
-            };
-            for posting in page.postings {
-                let minor = posting.amount.as_ref().map_or(0, |it| it.units_minor.unsigned_abs());
-                if posting.side() == v1::Side::Credit {
-                    // A return has the id of its transfer.
-                    let is_return = posting.reverses.is_empty();
-                    let transfer = if is_return { posting.transfer } else { posting.reverses };
-                    undone.insert((transfer, minor));
-                } else if !undone.remove(&(posting.transfer.clone(), minor)) {
-                    debits.extend(Debit::read(posting, minor));
-                }
+        let page = match self.retry(|| self.client.page(request.clone())).await {
+            // An unknown or inaccessible payer is reported later, with its payments.
+            Err(Error::Rejected { .. } | Error::Refused { .. })
+                if request.page_token.is_empty() =>
+            {
+                v1::ListPostingsResponse::default()
             }
-            if page.next_page_token.is_empty() {
-                return Ok(Statement { debits, is_whole: true });
-            }
-            request.page_token = page.next_page_token;
-        }
-        Ok(Statement { debits, is_whole: false })
+            page => page?,
+        };
+        cursor.is_at_end = page.next_page_token.is_empty();
+        cursor.token = page.next_page_token;
+        Ok(cursor.scan.payments(page.postings, v1::Side::Debit))
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {
@@ -262,6 +221,10 @@ impl History for ClusterHistory<'_> {
             Err(why) if why.code() == Some("KEY_REUSED") => Ok(Written::Conflict),
             Err(why) => Err(why.into()),
         }
+    }
+
+    async fn secret(&self) -> Result<String, Failure> {
+        Ok(self.retry(|| self.client.import_secret()).await?)
     }
 
     async fn tenant(&self) -> Result<u32, Failure> {

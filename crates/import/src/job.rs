@@ -13,6 +13,7 @@ use rust_decimal::Decimal;
 use sha2::{Digest, Sha256};
 use spreadsheet::{Options, PaymentColumns, Source, Table};
 use tokio::time::Instant;
+use wire::convert::repeats::Turn;
 
 use super::encoding::Rereading;
 use super::keys::Keys;
@@ -79,6 +80,10 @@ pub struct Import {
     pub(super) day_offset: Option<DayOffset>,
     /// The name that its payments get. Empty until it is paid.
     pub(super) batch: String,
+    /// The tenant's secret for hashes. Empty until the cluster has been asked, or if it has none.
+    pub(super) secret: String,
+    /// Set once the run has asked for its turn.
+    pub(super) turn: Option<Turn>,
     began: Instant,
 }
 
@@ -116,6 +121,8 @@ impl Job {
             earlier_encodings: Vec::new(),
             day_offset: None,
             batch: String::new(),
+            secret: String::new(),
+            turn: None,
             began,
         })
     }
@@ -174,7 +181,7 @@ impl Import {
         Ok(plan)
     }
 
-    /// The keys for the file's current content.
+    /// The keys for the file's current content, without a salt.
     pub(super) fn keys(&self) -> Result<Keys, Failure> {
         let (mut reader, mut hash) = (self.source.read()?, Sha256::new());
         loop {
@@ -184,6 +191,7 @@ impl Import {
                 let sheet = spreadsheet::fold(self.job.format.sheet.as_deref().unwrap_or_default());
                 return Ok(Keys {
                     namespace: self.map.namespace.clone(),
+                    salt: String::new(),
                     digest: hash.finalize().into(),
                     sheet,
                     has_identity: self.map.has_identity(),

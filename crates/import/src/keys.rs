@@ -23,6 +23,8 @@ pub(super) enum Scheme {
 #[derive(Clone, Debug)]
 pub(super) struct Keys {
     pub(super) namespace: String,
+    /// What is hashed after the namespace: see [`crate::salt`].
+    pub(super) salt: String,
     /// The SHA-256 of the file.
     pub(super) digest: [u8; 32],
     /// The sheet that the user chose, or empty.
@@ -92,7 +94,7 @@ impl Keys {
         format!("import/new/{}", Self::again(key, label))
     }
 
-    /// The bookmark that holds the file name of one run.
+    /// The bookmark that holds the batch name of one run.
     pub(super) fn run_bookmark(&self, number: u64) -> String {
         format!("{}/{number}", self.run_log())
     }
@@ -120,7 +122,7 @@ impl Keys {
     }
 
     fn within(&self, kind: &[u8]) -> Sha256 {
-        begin(kind).chain_update(&self.namespace).chain_update([0])
+        begin(kind).chain_update(&self.namespace).chain_update(&self.salt).chain_update([0])
     }
 
     /// The key that opens an account, whichever file names it first.
@@ -142,6 +144,7 @@ mod tests {
     fn keys_never_change() {
         let keys = Keys {
             namespace: "berka".to_owned(),
+            salt: String::new(),
             digest: [7; 32],
             sheet: String::new(),
             has_identity: false,

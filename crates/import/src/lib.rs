@@ -3,11 +3,11 @@
 //! A payment's idempotency key is a function of what the row says (`keys`). Any run that contains the row sends the same key,
 //! so the ledger pays it once, even if two importers run at the same time.
 //!
-//! 1. `job` reads the `map` and the file into a `plan`, whose rows wait in a `spool` on disk.
+//! 1. `job` reads the `map` and the file into a `plan`, whose rows wait in a `spool` on disk. Names are hashed with a `salt`.
 //! 2. `resume` recognises a run that began under the `released` rules, and keeps them for it.
 //! 3. `accounts` finds the accounts that the rows mean, and `overlap` stops if an earlier import (`run_log`) paid some rows.
-//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `moved`, `label`, `repeats`, `unrecorded`, `recent` and `copies`
-//!    stop if a paid row may have a new key.
+//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `payers`, `moved`, `label`, `repeats`, `unrecorded`, `recent` and
+//!    `copies` stop if a paid row may have a new key. Other runs of the same payers wait for their `turn`.
 //! 4. `run` opens the accounts and makes the `payments`, in batches that `settle` repeats until every outcome is known.
 //!    Rows with `dates` are first put into `replay_order`. Rejected rows get new keys for their `retries`.
 //! 5. `tally`, `report` and `progress` say what happened.
@@ -34,6 +34,7 @@ mod label;
 mod map;
 mod moved;
 mod overlap;
+mod payers;
 mod payments;
 mod plan;
 mod progress;
@@ -47,7 +48,8 @@ mod retries;
 mod rounding;
 mod row;
 mod run;
-pub mod run_log;
+mod run_log;
+mod salt;
 mod session;
 mod settle;
 mod sink;
@@ -57,6 +59,7 @@ mod tally;
 mod template;
 #[cfg(test)]
 mod tests;
+mod turn;
 mod unrecorded;
 
 pub use job::{Import, Job, OnError, OnPaid};

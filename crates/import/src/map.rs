@@ -28,6 +28,9 @@ const NAMESPACE_BYTES_MAX: usize = 64;
 pub(crate) struct Map {
     /// Keeps ids and keys of different imports apart.
     pub(super) namespace: String,
+    /// What is hashed after the namespace: see [`crate::salt`].
+    #[serde(skip)]
+    pub(super) salt: String,
     /// ISO 4217.
     currency: String,
     /// How many times each row is paid.
@@ -183,7 +186,9 @@ impl Map {
             return Err("`payment.date_order` needs a column in `payment.value_date`".to_owned());
         }
         let currency = self.currency()?;
-        self.opening(currency)?;
+        if self.opening(currency)? != Opening::Nothing && self.has_dates() {
+            return Err("`payer.opening` counts from today, so with `payment.value_date` the payers' past balances would lack it; write `nothing`, and pay each opening balance in a row from an external account".to_owned());
+        }
         self.decimals(currency)?;
         for (name, spec) in &self.columns {
             match (spec.at, &spec.title) {
@@ -326,6 +331,7 @@ impl Map {
                 reference: optional("reference", payment.reference.as_deref())?,
             },
             namespace: self.namespace.clone(),
+            salt: self.salt.clone(),
             currency,
             decimals: self.decimals(currency)?,
             opening: self.opening(currency)?,

@@ -33,7 +33,8 @@ impl Import {
         existing: &Accounts,
         was_read_differently: bool,
     ) -> Result<(), Failure> {
-        let (none, scope) = (Aliases::default(), format!("import {}", run.keys.namespace));
+        let (none, scope) =
+            (Aliases::default(), format!("import {}{}", run.keys.namespace, run.keys.salt));
         let aliases = self.job.aliases.as_ref().unwrap_or(&none);
         let reads = run.plan.accounts.iter().filter_map(|(placeholder, named)| {
             Some(AliasTrail::read(

@@ -7,7 +7,7 @@ use app::context::Aliases;
 use app::exit::Failure;
 use ledger::{AMOUNT_MAX, AccountId, Amount, Currency};
 use sha2::{Digest, Sha256};
-use spreadsheet::{BadRow, Payment, Record, plain};
+use spreadsheet::{BadRow, Payment, Record};
 
 use super::encoding::Rereading;
 use super::map::Opening;
@@ -58,8 +58,8 @@ pub(super) struct Plan {
 #[derive(Debug)]
 pub(super) struct NamedAccount {
     pub(super) name: String,
-    /// The id that the plain spelling of its name gives.
-    pub(super) plain: AccountId,
+    /// The ids that the plain spelling of its name gives: with its owner, and with none.
+    pub(super) plain: [AccountId; 2],
     /// The first row that names the account, and the section of the map that names it there.
     pub(super) row: u64,
     pub(super) section: &'static str,
@@ -133,7 +133,7 @@ impl Plan {
             [(row.payer, &self.reading.payer, amount), (row.payee, &self.reading.payee, 0)]
         {
             let account = self.accounts.entry(id).or_insert_with(|| {
-                let plain = self.reading.account(party, record, plain).unwrap_or(id);
+                let plain = self.reading.plain_accounts(party, record).unwrap_or([id; 2]);
                 NamedAccount::new(party, record, plain, aliases)
             });
             account.pays = account.pays.saturating_add(pays);
@@ -172,7 +172,7 @@ impl Plan {
 
     /// A hash of the payments, to compare two readings of one file. It is stored in the cluster.
     pub(super) fn fingerprint(&mut self) -> Result<String, Failure> {
-        let mut hash = Sha256::new();
+        let mut hash = Sha256::new().chain_update(&self.reading.salt);
         for row in self.rows.read()? {
             let Row { line, payer, payee, amount, identity, value_date, .. } = row?;
             let identity = identity.unwrap_or_default();
@@ -184,7 +184,18 @@ impl Plan {
 }
 
 impl NamedAccount {
-    fn new(party: &Party, record: &Record, plain: AccountId, aliases: Option<&Aliases>) -> Self {
+    /// Each of its plain ids, once.
+    pub(super) fn plain_ids(&self) -> impl Iterator<Item = AccountId> {
+        let [owned, unowned] = self.plain;
+        std::iter::once(owned).chain((unowned != owned).then_some(unowned))
+    }
+
+    fn new(
+        party: &Party,
+        record: &Record,
+        plain: [AccountId; 2],
+        aliases: Option<&Aliases>,
+    ) -> Self {
         let is_account = |text: &&str| {
             text.trim_start_matches("accounts/").starts_with("acc_")
                 || aliases.is_some_and(|aliases| aliases.contains(text))

@@ -15,6 +15,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use app::exit::Failure;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Time, ValueDate};
+use wire::convert::repeats::PastPayment;
 
 use super::accounts::Accounts;
 use super::job::{Import, OnPaid};
@@ -24,13 +25,16 @@ use super::resume::Admitted;
 use super::row::Row;
 use super::run_log::RunLog;
 use super::spool::Spool;
-use crate::history::{Debit, History, Outcome, PAGE_POSTINGS, Period, all};
+use crate::history::{Cursor, History, Outcome, Period, all};
 
 /// Debits, or rejected rows, that are compared in memory.
 pub(super) const COMPARED_MAX: usize = 800_000;
 
 /// Payers whose statements are read at once.
-pub(super) const PAYERS_AT_ONCE: usize = 64;
+const PAYERS_AT_ONCE: usize = 64;
+
+/// The most pages of one payer's statement, of 1,000 postings each. They take some minutes.
+const PAGES_MAX: usize = 10_000;
 
 pub(super) const WAY_ON: &str = "compare the file with `paycore statement`, and remove the paid rows; if they are new payments, use --allow-repeats";
 
@@ -68,7 +72,11 @@ impl Seen {
         Self { line: row.line, content, value_date: row.value_date, state }
     }
 
-    fn may_be(&self, debit: &Debit) -> bool {
+    pub(super) const fn is_paid(&self) -> bool {
+        matches!(self.state, State::Paid { .. })
+    }
+
+    fn may_be(&self, debit: &PastPayment) -> bool {
         self.value_date.zip(debit.value_date).is_none_or(|(own, other)| own == other)
     }
 }
@@ -95,8 +103,7 @@ impl Import {
         };
         let copies = &run.plan.copies;
         if !is_unchanged && !self.map.has_identity() && !copies.is_empty() {
-            let is_paid = |row: &Seen| matches!(row.state, State::Paid { .. });
-            let lines = file.lines(|row| copies.contains(&row.line) && !is_paid(row))?;
+            let lines = file.lines(|row| copies.contains(&row.line) && !row.is_paid())?;
             self.stop_at(&lines, "a copy of an earlier row")?;
         }
         if let Some(period) = rekeyed {
@@ -153,7 +160,9 @@ impl<H: History> Comparison<'_, H> {
             let row = row?;
             if let State::Rejected { first_key } = &row.state {
                 rejected.push((Keys::rejection_bookmark(first_key), row));
-                check_count(rejected.len())?;
+                if rejected.len() > COMPARED_MAX {
+                    return Err(too_many());
+                }
             }
         }
         // Without a bookmark, the rejection can be of any age.
@@ -229,7 +238,7 @@ impl<H: History> Comparison<'_, H> {
         &mut self,
         is_chosen: impl Fn(&Seen) -> bool,
         period: Period,
-    ) -> Result<HashMap<Content, Vec<Debit>>, Failure> {
+    ) -> Result<HashMap<Content, Vec<PastPayment>>, Failure> {
         let mut named = BTreeSet::new();
         for row in self.rows.read()? {
             let row = row?;
@@ -237,7 +246,7 @@ impl<H: History> Comparison<'_, H> {
         }
         let payers: Vec<_> =
             self.accounts.values().copied().filter(|id| named.remove(id)).collect();
-        debits_of(self.history, &payers, period).await
+        debits_of(self.history, &payers, period, async |_: &PastPayment| Ok(true)).await
     }
 
     fn lines(&mut self, is_in_doubt: impl Fn(&Seen) -> bool) -> Result<Vec<u64>, Failure> {
@@ -250,36 +259,44 @@ impl<H: History> Comparison<'_, H> {
     }
 }
 
-/// All debits of the payers in a period, newest first. Fails if there are too many to compare.
+/// The payers' debits in a period that `keeps` chooses, newest first. Fails if there are too many to compare.
 pub(super) async fn debits_of(
     history: &impl History,
     payers: &[AccountId],
     period: Period,
-) -> Result<HashMap<Content, Vec<Debit>>, Failure> {
+    mut keeps: impl AsyncFnMut(&PastPayment) -> Result<bool, Failure>,
+) -> Result<HashMap<Content, Vec<PastPayment>>, Failure> {
     let mut count = 0_usize;
-    let mut found: HashMap<Content, Vec<Debit>> = HashMap::new();
+    let mut found: HashMap<Content, Vec<PastPayment>> = HashMap::new();
     for payers in payers.chunks(PAYERS_AT_ONCE) {
-        let pages = all(payers.iter().map(|it| history.debits(*it, period, PAGE_POSTINGS)));
-        for (&payer, mut statement) in payers.iter().zip(pages.await?) {
-            if !statement.is_whole {
-                statement = history.debits(payer, period, COMPARED_MAX).await?;
-            }
-            count = count.saturating_add(statement.debits.len());
-            check_count(if statement.is_whole { count } else { usize::MAX })?;
-            for debit in statement.debits {
-                found.entry((payer, debit.payee, debit.minor)).or_default().push(debit);
+        let newest = all(payers.iter().map(async |payer| {
+            let mut cursor = Cursor::default();
+            Ok((history.debits(*payer, period, &mut cursor).await?, cursor))
+        }));
+        for (&payer, (mut page, mut cursor)) in payers.iter().zip(newest.await?) {
+            for pages in 1.. {
+                for debit in page {
+                    if keeps(&debit).await? {
+                        count = count.saturating_add(1);
+                        found.entry((payer, debit.counter, debit.minor)).or_default().push(debit);
+                    }
+                }
+                if count > COMPARED_MAX || pages > PAGES_MAX {
+                    return Err(too_many());
+                }
+                if cursor.is_at_end {
+                    break;
+                }
+                page = history.debits(payer, period, &mut cursor).await?;
             }
         }
     }
     Ok(found)
 }
 
-fn check_count(count: usize) -> Result<(), Failure> {
-    if count <= COMPARED_MAX {
-        return Ok(());
-    }
+fn too_many() -> Failure {
     let cause = format!(
-        "the file would have to be compared with more than {COMPARED_MAX} earlier payments; nothing was paid now"
+        "the file would have to be compared with more than {COMPARED_MAX} earlier payments, or {PAGES_MAX} pages of a payer's statement; nothing was paid now"
     );
-    Err(Failure::coded("INVALID_FIELD", cause).with_hint(WAY_ON))
+    Failure::coded("INVALID_FIELD", cause).with_hint(WAY_ON)
 }

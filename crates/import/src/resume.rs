@@ -21,7 +21,7 @@ use super::run_log::RunLog;
 use super::settle::RetryDeadline;
 use super::sink::PaymentSink;
 use super::spool::chunk;
-use super::{encoding, rounding, spelling};
+use super::{encoding, payers, rounding, spelling};
 use crate::history::{History, Outcome, all};
 
 /// Payments that an importer has in flight. It sends no later one until some of these have an outcome.
@@ -46,7 +46,7 @@ impl Import {
     ) -> Result<Admitted, Failure> {
         let history = cluster.1;
         let before = self.modified();
-        let keys = self.keys()?;
+        let keys = self.salted_keys(history).await?;
         self.earlier_encodings = encoding::earlier(history, &keys).await?;
         let released = released::read(&self.source, &self.map, self.job.aliases.as_ref())?;
         let mut current = if released.is_some() { self.read() } else { Ok(self.read()?) };
@@ -199,8 +199,10 @@ impl Import {
         is_unchanged: bool,
     ) -> Result<(), Failure> {
         let (history, stops_at_paid) = (cluster.1, self.job.on_paid == OnPaid::Stop);
+        self.take_turn(history, run, patience).await?;
         if is_unchanged && stops_at_paid {
-            return Ok(());
+            // Another file may have paid the rest of an interrupted run.
+            return self.check_unrecorded(history, run, true).await;
         }
         self.claim_label(history, &run.keys).await?;
         if !self.map.has_identity() {
@@ -216,9 +218,8 @@ impl Import {
             ));
         }
         self.check_repeats(history, run, is_unchanged).await?;
-        if !is_unchanged {
-            self.check_unrecorded(history, run).await?;
-        }
+        self.check_payers(history, run).await?;
+        self.check_unrecorded(history, run, is_unchanged).await?;
         // This comes last, because it lets every later run retry the rejected identities.
         if self.retries_identities() {
             self.check_overlap(history, run, is_recorded).await?;
@@ -234,12 +235,13 @@ impl Import {
         fingerprint: &str,
         is_unchanged: bool,
     ) -> Result<(), Failure> {
-        let file = self.job.file.file_name().unwrap_or_default().to_string_lossy();
-        RunLog::new(history, run.keys.run_log()).append(&file).await?;
+        RunLog::new(history, run.keys.run_log()).append(&self.batch).await?;
         self.record_batch(history, &run.keys).await?;
         if !is_unchanged {
             spelling::record(history, run).await?;
             rounding::record(history, run).await?;
+            payers::record(history, run).await?;
+            history.write(&run.keys.bookmark("traced", ""), "").await?;
         }
         // A `--pay-again` run that is repeated without its label must not look like a finished
         // replay.
@@ -305,6 +307,11 @@ impl Import {
 }
 
 impl Admitted {
+    /// Whether this release has recorded a file of the namespace. Earlier ones recorded less.
+    pub(super) async fn is_traced(&self, history: &impl History) -> Result<bool, Failure> {
+        Ok(history.bookmark(&self.keys.bookmark("traced", "")).await?.is_some())
+    }
+
     /// Whether a file under the released reading has rows that an interrupted run of that release cannot have left, or an unpaid total.
     async fn has_changed(
         &mut self,

@@ -16,6 +16,7 @@ use super::template::{Spell, Template, account_id};
 #[derive(Clone, Debug)]
 pub(super) struct Reading {
     pub(super) namespace: String,
+    pub(super) salt: String,
     pub(super) currency: Currency,
     pub(super) decimals: u32,
     pub(super) opening: Opening,
@@ -157,12 +158,25 @@ impl Reading {
         record: &Record,
         spell: Spell,
     ) -> Result<AccountId, BadRow> {
-        let namespace = if party.existing == Some(true) { "" } else { &self.namespace };
-        Ok(account_id(
-            namespace,
-            &party.account.fill(record, spell)?,
-            &party.owner.fill(record, spell)?,
-        ))
+        let (name, owner) = (party.account.fill(record, spell)?, party.owner.fill(record, spell)?);
+        Ok(self.derive(party, &name, &owner))
+    }
+
+    /// The ids that the plain spelling of an account's name gives: with its owner, and with none.
+    pub(super) fn plain_accounts(
+        &self,
+        party: &Party,
+        record: &Record,
+    ) -> Result<[AccountId; 2], BadRow> {
+        let name = party.account.fill(record, plain)?;
+        Ok([self.account(party, record, plain)?, self.derive(party, &name, &name)])
+    }
+
+    fn derive(&self, party: &Party, name: &str, owner: &str) -> AccountId {
+        if party.existing == Some(true) {
+            return account_id("", name, owner);
+        }
+        account_id(&format!("{}{}", self.namespace, self.salt), name, owner)
     }
 
     pub(super) fn identity(&self, record: &Record, spell: Spell) -> Result<Option<String>, BadRow> {

@@ -33,14 +33,14 @@ const FLIGHTS_MAX: usize = 8;
 const LAST_WAIT: Duration = Duration::from_secs(5);
 
 impl Import {
-    /// Runs the import until it is done, `timeout` has passed or `interrupted` completes.
+    /// Runs the import until it is done, `timeout` has passed or `interrupted` completes. `batch` is the namespace by default.
     ///
     /// # Errors
     /// When a check stops the run, or a file or the cluster's history cannot be used. The outcomes of payments are in the summary.
     pub fn pay<'a>(
         mut self,
         client: &'a Client,
-        batch: String,
+        batch: Option<String>,
         timeout: Duration,
         interrupted: LocalBoxFuture<'a, ()>,
     ) -> LocalBoxFuture<'a, Result<Summary, Failure>> {
@@ -48,8 +48,9 @@ impl Import {
             if self.map.has_dates() {
                 self.day_offset = Some(client.day_offset().await?);
             }
-            self.batch.clone_from(&batch);
-            let cluster = (&SessionSink::new(client, batch), &ClusterHistory::new(client));
+            self.batch = batch.unwrap_or_else(|| self.map.namespace.clone());
+            let cluster =
+                (&SessionSink::new(client, self.batch.clone()), &ClusterHistory::new(client));
             self.carry_out(cluster, timeout, interrupted).await
         })
     }
@@ -64,13 +65,14 @@ impl Import {
         let (patience, screen) = (RetryDeadline::lasting(timeout, self.screen), self.screen);
         let admitted =
             tokio::time::timeout(timeout, Box::pin(self.admit(cluster, &patience))).await;
-        let mut run = admitted.map_err(|_| {
-            Failure::new(
-                exit::TEMPORARY,
-                "the time ran out while the file was checked; nothing was paid",
-            )
-            .with_hint("raise --timeout")
-        })??;
+        let admitted = admitted.unwrap_or_else(|_| {
+            let cause = "the time ran out while the file was checked; nothing was paid";
+            Err(Failure::new(exit::TEMPORARY, cause).with_hint("raise --timeout"))
+        });
+        if admitted.is_err() {
+            self.end_turn(cluster.1, LAST_WAIT).await;
+        }
+        let mut run = admitted?;
         let watched = async {
             interrupted.await;
             screen.warn(format_args!("interrupted: waiting for the payments in flight"));
@@ -83,6 +85,9 @@ impl Import {
             never = watched => never,
             tally = self.send(cluster, &mut run, &patience) => tally,
         };
+        if tally.as_ref().is_ok_and(|tally| tally.unknown == 0) {
+            self.end_turn(cluster.1, LAST_WAIT).await;
+        }
         self.report.end()?;
         let tally = tally?;
         if tally.rejected > 0

@@ -1,4 +1,4 @@
-//! A series of runs, as bookmarks numbered from 1. They tell which import or payroll made a payment.
+//! A series of runs, as bookmarks numbered from 1. They tell which import made a payment.
 
 use app::exit::Failure;
 use app::output::{one_line, time};
@@ -12,23 +12,23 @@ const ATTEMPTS_MAX: usize = 16;
 /// The most runs that are read one by one.
 const READ_MAX: usize = 1_000;
 
-pub struct RunLog<'a, H> {
+pub(super) struct RunLog<'a, H> {
     history: &'a H,
     prefix: String,
 }
 
 impl<'a, H: History> RunLog<'a, H> {
-    pub const fn new(history: &'a H, prefix: String) -> Self {
+    pub(super) const fn new(history: &'a H, prefix: String) -> Self {
         Self { history, prefix }
     }
 
     /// The bookmark of one run.
-    pub fn name(&self, number: u64) -> String {
+    pub(super) fn name(&self, number: u64) -> String {
         format!("{}/{number}", self.prefix)
     }
 
     /// The number of runs, and the last one.
-    pub async fn last(&self) -> Result<(u64, Option<Bookmark>), Failure> {
+    pub(super) async fn last(&self) -> Result<(u64, Option<Bookmark>), Failure> {
         let count = self.count(Time(u64::MAX)).await?;
         Ok((count, self.history.bookmark(&self.name(count)).await?))
     }
@@ -57,7 +57,7 @@ impl<'a, H: History> RunLog<'a, H> {
     /// Names the last run that began before a payment.
     pub(super) async fn describe(&self, paid_at: Time) -> Result<String, Failure> {
         Ok(match self.last_before(paid_at).await? {
-            Some(run) => format!("{}, begun at {}", one_line(&run.content), time(run.at)),
+            Some(run) => format!("batch {}, begun at {}", one_line(&run.content), time(run.at)),
             None => format!("at {}", time(paid_at)),
         })
     }

@@ -70,7 +70,7 @@ impl RetryDeadline {
     }
 
     /// The remaining time. `None` once the deadline has passed.
-    fn left(&self) -> Option<Duration> {
+    pub(super) fn left(&self) -> Option<Duration> {
         let left = self.until.get().saturating_duration_since(Instant::now());
         (!left.is_zero()).then_some(left)
     }

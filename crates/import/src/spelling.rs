@@ -1,4 +1,4 @@
-//! Catches one name in two spellings, which would open a second account or pay a row again.
+//! Catches one name in two spellings or with two owners, which would open a second account or pay a row again.
 //!
 //! All spellings of a name share a [plain](spreadsheet::plain) one. A name that was used in its
 //! plain spelling is found in the ledger, as an account or a key. Any other spelling leaves a
@@ -30,7 +30,7 @@ impl Import {
         let mut seen = HashMap::new();
         for (_, account) in derived(plan).filter(|_| !self.map.exact_names) {
             let one = (account.row, account.name.as_str());
-            if let Some(other) = seen.insert(account.plain, one) {
+            if let Some(other) = seen.insert(account.plain[1], one) {
                 let ((first_row, first), (row, name)) = (one.min(other), one.max(other));
                 return Err(self.respelled(
                     row,
@@ -48,18 +48,17 @@ impl Import {
         history: &impl History,
         run: &Admitted,
     ) -> Result<(), Failure> {
-        let new = || derived(&run.plan).filter(|(id, _)| !run.accounts.contains_key(id));
-        let others = new().filter(|(id, account)| account.plain != **id);
-        let opened =
-            find_owned(history, others.map(|(_, account)| account.plain).collect()).await?;
+        let new = || plain_ids(&run.plan).filter(|(id, ..)| !run.accounts.contains_key(id));
+        let others = new().filter(|(id, plain, _)| plain != id);
+        let opened = find_owned(history, others.map(|(_, plain, _)| plain).collect()).await?;
         let has_bookmarks =
             history.bookmark(&run.keys.bookmark("spelling", "accounts")).await?.is_some();
-        let checks = new().map(async |(id, NamedAccount { name, plain, row, .. })| {
-            if opened.contains_key(plain) {
+        let checks = new().map(async |(id, plain, NamedAccount { name, row, .. })| {
+            if opened.contains_key(&plain) {
                 return Err(self.respelled(
                     *row,
                     name,
-                    "a name of an earlier import, which had capitals and no leading zeros",
+                    "a name of an earlier import, which had capitals, no leading zeros or no `owner`",
                 ));
             }
             if has_bookmarks
@@ -123,13 +122,13 @@ impl Import {
 
     pub(super) fn respelled(&self, row: u64, name: &str, other: &str) -> Failure {
         let cause = format!(
-            "`{}` differs only in case, width, spaces, leading zeros or the form of a date from {other}; nothing was paid",
+            "`{}` differs only in case, width, spaces, leading zeros, its owner or the form of a date from {other}; nothing was paid",
             shown(name)
         );
         self.source.error_at(
             row,
             cause,
-            format!("spell both the same way, in a column that is formatted as text; {OVERRIDE}"),
+            format!("spell both the same way, in a column that is formatted as text, and keep their `owner`; {OVERRIDE}"),
         )
     }
 }
@@ -137,9 +136,9 @@ impl Import {
 /// Records the names that are not plain. A `spelling` bookmark tells later runs that there are any to look for.
 pub(super) async fn record(history: &impl History, run: &mut Admitted) -> Result<(), Failure> {
     let Admitted { plan, keys, .. } = run;
-    let accounts = derived(plan).filter(|(id, account)| account.plain != **id);
-    let written = all(accounts.map(async |(id, account)| {
-        let name = keys.bookmark("account", &account.plain.to_string());
+    let accounts = plain_ids(plan).filter(|(id, plain, _)| plain != id);
+    let written = all(accounts.map(async |(id, plain, account)| {
+        let name = keys.bookmark("account", &plain.to_string());
         history.write(&name, &format!("{id} row {}", account.row)).await
     }));
     if !written.await?.is_empty() {
@@ -169,6 +168,11 @@ fn other_spellings(row: &Row) -> impl Iterator<Item = &str> {
 
 fn identity_bookmark(keys: &Keys, row: &Row, plain: &str) -> String {
     keys.bookmark("identity", &format!("{} {plain}", row.payer))
+}
+
+/// The id of each derived account, with each of its plain ids.
+fn plain_ids(plan: &Plan) -> impl Iterator<Item = (AccountId, AccountId, &NamedAccount)> {
+    derived(plan).flat_map(|(id, it)| it.plain_ids().map(move |plain| (*id, plain, it)))
 }
 
 fn derived(plan: &Plan) -> impl Iterator<Item = (&AccountId, &NamedAccount)> {

@@ -28,6 +28,14 @@ impl Client {
         self.read(v1::GetBookmarkRequest { name: name.to_owned() }).await
     }
 
+    /// The secret with which `paycore import` hashes the tenant's names. It is empty if the cluster gives none.
+    ///
+    /// # Errors
+    /// When the cluster does not answer, or the key may only read.
+    pub async fn import_secret(&self) -> Result<String, Error> {
+        Ok(self.read(v1::GetImportSecretRequest {}).await?.secret)
+    }
+
     /// Reads many bookmarks in few calls.
     ///
     /// # Errors

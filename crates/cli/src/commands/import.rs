@@ -47,11 +47,11 @@ pub struct Args {
     /// Accept a map whose `identity` differs from that of earlier imports
     #[arg(long)]
     new_identity: bool,
-    /// Pay new rows although they repeat another row, or look like payments that were made outside this namespace, or under another identity or amount
+    /// Pay new rows although they repeat another row, or look like payments that were made outside this namespace, or under another identity, payer or amount
     #[arg(long)]
     allow_repeats: bool,
     /// Name to store with each payment as the metadata pair `batch`. It does not affect which rows are paid [default: the
-    /// file's name]
+    /// map's namespace]
     #[arg(long, value_name = "NAME", value_parser = batch_name)]
     batch: Option<String>,
     /// Write the problems and the ids of the opened accounts to this CSV file
@@ -89,14 +89,6 @@ fn batch_name(text: &str) -> Result<String, &'static str> {
 }
 
 impl Args {
-    fn batch(&self) -> String {
-        self.batch.clone().unwrap_or_else(|| {
-            let mut name = self.file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            name.truncate(name.floor_char_boundary(TEXT_BYTES_MAX));
-            name
-        })
-    }
-
     /// The flags that override settings. `--timeout` is not one, because it limits the whole import
     /// and not a call.
     pub fn flags(&self) -> Vec<Flag> {
@@ -134,7 +126,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 // Report an error in the file before this one.
                 Err(failure) => return import.rehearse().and(Err(failure)),
             };
-            import.pay(&client, args.batch(), args.timeout, Box::pin(interrupted())).await
+            import.pay(&client, args.batch.clone(), args.timeout, Box::pin(interrupted())).await
         })?
     };
     invocation.screen.show(&summary)?;

@@ -1,7 +1,7 @@
 //! Bookmarks: write-once records of a tenant.
 
 use futures::future::{try_join, try_join_all};
-use ledger::TenantId;
+use ledger::{AccountId, Feature, TenantId, Time};
 use products::bookmark;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
@@ -9,6 +9,7 @@ use wire::convert::{Refusal, bookmark_id, invalid, timestamp};
 use wire::limits::PROGRESS_LOOKUPS_MAX;
 use wire::proto::v1;
 use wire::proto::v1::bookmarks_server::Bookmarks;
+use wire::status;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
@@ -30,6 +31,18 @@ impl Bookmarks for Api {
     ) -> Result<Response<v1::GetBookmarkResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.bookmark(grant.tenant, &call.get_ref().name, deadline).await.map(Response::new)
+    }
+
+    async fn get_import_secret(
+        &self,
+        call: Request<v1::GetImportSecretRequest>,
+    ) -> Result<Response<v1::GetImportSecretResponse>, Status> {
+        // A key that may pay could confirm a guess anyway, by importing it.
+        let grant = self.authorize_batch(&call)?;
+        grant.charge_one().map_err(status::rate_limited)?;
+        let Caller { deadline, trace: _traced, .. } = self.caller(&grant, &call);
+        let secret = self.import_secret(grant.tenant, deadline).await?;
+        Ok(Response::new(v1::GetImportSecretResponse { secret }))
     }
 
     async fn lookup_progress(
@@ -78,6 +91,18 @@ impl Api {
             create_time: order.and_then(|order| order.ended_at).map(timestamp),
             tenant: tenant.0,
         })
+    }
+
+    /// Level 1 did not record its imports, so in a cluster that began there, no namespace is known to be new.
+    async fn import_secret(&self, tenant: TenantId, deadline: Instant) -> Result<String, Status> {
+        let Some(passwords) = &self.passwords else { return Ok(String::new()) };
+        if !self.reads.has(Feature::PrivateFileRecords, &[], deadline).await?
+            || self.reads.indexed_since(tenant, AccountId::from_u128(0), deadline).await?
+                != Some(Time(0))
+        {
+            return Ok(String::new());
+        }
+        Ok(hex::encode(passwords.lasting_secret().derive(b"import", &tenant.0.to_be_bytes())))
     }
 
     async fn outcome_so_far(

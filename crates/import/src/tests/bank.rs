@@ -10,8 +10,9 @@ use ledger::{
     AccountId, AccountKind, Annotation, Answer, Batch, Books, Command, Currency, Ledger, Request,
     Shards, TenantId, Time, TransferId,
 };
+use wire::convert::repeats::PastPayment;
 
-use crate::history::{Bookmark, Debit, History, Outcome, Period, Statement, Written};
+use crate::history::{Bookmark, Cursor, History, Outcome, Period, Written};
 use crate::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 use app::context::{Aliases, Meaning};
 use app::exit::Failure;
@@ -41,6 +42,9 @@ pub(super) struct Bank {
     pub(super) annotations: RefCell<BTreeMap<TransferId, Annotation>>,
     /// Feature level 1 has none.
     pub(super) has_bookmarks: Cell<bool>,
+    pub(super) secret: Cell<&'static str>,
+    /// Empty pages that come before the postings of the next statement, as if they had only credits.
+    pub(super) busy_pages: Cell<usize>,
     calls: Cell<usize>,
     mood: Box<dyn Fn(usize) -> Mood>,
 }
@@ -53,6 +57,8 @@ impl Bank {
             bookmarks: RefCell::default(),
             annotations: RefCell::default(),
             has_bookmarks: Cell::new(true),
+            secret: Cell::new(""),
+            busy_pages: Cell::new(0),
             calls: Cell::new(0),
             mood: Box::new(mood),
         }
@@ -65,6 +71,13 @@ impl Bank {
     /// Keeps the ledger, and replaces the fault script.
     pub(super) fn with_faults(self, mood: impl Fn(usize) -> Mood + 'static) -> Self {
         Self { mood: Box::new(mood), calls: Cell::new(0), ..self }
+    }
+
+    /// Removes the bookmarks whose names begin so.
+    pub(super) fn forget(&self, prefixes: &[&str]) {
+        self.bookmarks
+            .borrow_mut()
+            .retain(|name, _| !prefixes.iter().any(|it| name.starts_with(it)));
     }
 
     pub(super) fn calls(&self) -> usize {
@@ -171,18 +184,23 @@ impl History for Bank {
         &self,
         payer: AccountId,
         Period { since, until }: Period,
-        _: usize,
-    ) -> Result<Statement, Failure> {
+        cursor: &mut Cursor,
+    ) -> Result<Vec<PastPayment>, Failure> {
+        if self.busy_pages.replace(self.busy_pages.get().saturating_sub(1)) > 0 {
+            return Ok(Vec::new());
+        }
+        cursor.is_at_end = true;
         let mut postings = self.ledger.borrow().postings(&payer, None, usize::MAX);
         postings.retain(|it| Some(it.at) >= since && until.is_none_or(|until| it.at < until));
-        let debits = postings.iter().filter(|it| !it.key.is_credit()).map(|it| Debit {
-            payee: it.counter,
+        let debits = postings.iter().filter(|it| !it.key.is_credit()).map(|it| PastPayment {
+            transfer: String::new(),
+            counter: it.counter,
             minor: it.amount,
             at: it.at,
             value_date: None,
             batch: String::new(),
         });
-        Ok(Statement { debits: debits.collect(), is_whole: true })
+        Ok(debits.collect())
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {
@@ -202,6 +220,10 @@ impl History for Bank {
             self.bookmarks.borrow_mut().entry(name.to_owned()).or_insert(bookmark).content
                 == content;
         Ok(if is_same { Written::Stored } else { Written::Conflict })
+    }
+
+    async fn secret(&self) -> Result<String, Failure> {
+        Ok(self.secret.get().to_owned())
     }
 
     async fn tenant(&self) -> Result<u32, Failure> {

@@ -60,6 +60,7 @@ async fn a_partly_paid_file_is_finished_with_its_encoding_and_with_no_other() {
         bank.write(name, content).await.unwrap();
         let keys = crate::keys::Keys {
             namespace: "t".to_owned(),
+            salt: String::new(),
             digest: [0; 32],
             sheet: String::new(),
             has_identity: false,

@@ -185,7 +185,7 @@ fn payroll_and_import_lines_carry_a_batch_that_no_retry_depends_on() {
     write("map.toml", map);
     assert_eq!(cluster.json("import in.csv --map map.toml")["posted"], 1);
     assert_eq!(cluster.json("import in.csv --map map.toml --batch other")["replayed"], 1);
-    assert_eq!(batch(), "in.csv");
+    assert_eq!(batch(), "n", "a file's name may be a person's");
     assert_eq!(cluster.json(&format!("balance {PAYEE}"))["balance"]["amount"], 400);
 }
 

@@ -10,7 +10,7 @@ fn a_corrected_or_sorted_file_pays_no_row_twice() {
     home.fails("import first.csv --map map.toml --on-error continue", 2, &["row 4"]);
     let corrected = "from,to,amount\r\ntill,cy,20\r\ntill,bo,7\r\ntill,ann,5\r\n";
     home.write("in.csv", corrected);
-    home.fails(IMPORT, 2, &["2 of 3 rows", "first.csv", "--skip-paid", "--pay-again"]);
+    home.fails(IMPORT, 2, &["2 of 3 rows", "batch refunds", "--skip-paid", "--pay-again"]);
     home.fails(&format!("{IMPORT} --skip-paid --total 31"), 2, &["add up to ¥32.00"]);
     assert_eq!(home.import("--skip-paid --total 32"), [2_000, 1_200]);
     assert_eq!(home.import(""), [0, 3_200]);
@@ -176,7 +176,11 @@ fn a_workbook_is_read_exactly() {
 #[test]
 fn a_time_that_is_on_another_business_day_is_a_bad_row() {
     let home = Workspace::start();
-    home.write("map.toml", MAP.replace("[payment]", "[payment]\nvalue_date = 'at'"));
+    let map = MAP.replace("[payment]", "[payment]\nvalue_date = 'at'");
+    home.write("map.toml", &map);
+    home.fails(IMPORT, 78, &["`payer.opening`", "past balances"]);
+    home.open_accounts();
+    home.write("map.toml", map.replace("\"{from}\"", "'acc_firm'\nexisting = true"));
     home.write("in.csv", "from,to,amount,at\nt,a,5,2024-03-01T16:00:00Z\n");
     home.fails(IMPORT, 2, &["row 2", "another day in the cluster's time zone"]);
     home.write("in.csv", "from,to,amount,at\nt,a,5,2024-03-01T15:59:00Z\n");
