@@ -17,7 +17,7 @@ test('Customer: support goes from a phone number to the arrears in two steps', a
   await api(`${me}/handle:set`, { handle: '2025550170' });
   await api(`${friend}/handle:set`, { handle: 'old.pal' });
   await shell(`printf '%s\\n' loan_id,account,principal,periods,model,start_date,paid_periods M-1,acc_min,8000,12,listed,2026-07-01,2 > arrears.csv
-    paycore credit import arrears.csv --currency CNY`);
+    paycore credit import arrears.csv --currency CNY --due-after-days 8`);
   const { resource: charge } = await api('charges', { merchant_account: shop, amount: fen(4_500) });
   await api(`${charge}:pay`, { payer_account: me, amount: fen(4_500) });
   await api('holds', { debit_account: me, credit_account: shop, amount: fen(3_000), ttl_ms: 3_600_000 });

@@ -9,7 +9,7 @@ test('Lending: the portfolio, its CSV, and the work lists', async () => {
   await open('acc_later');
   await shell(`printf '%s\\n' loan_id,account,principal,periods,model,start_date,paid_periods \\
     L-1,acc_late,1200,12,listed,2026-07-01,4 L-2,acc_later,2400,12,listed,2026-07-01,0 > loans.csv
-    paycore credit import loans.csv --currency CNY
+    paycore credit import loans.csv --currency CNY --due-after-days 8
     paycore customer identity acc_late --class 3 --name-checked --face-checked
     echo 6200000000000013 | paycore card bind acc_late sim --label salary
     paycore score open acc_late --born 1990-05-17

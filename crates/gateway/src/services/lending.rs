@@ -123,6 +123,7 @@ impl Importer<'_> {
             expected = preview();
         }
         let expected = expected?;
+        loan.check_due_dates(&expected).map_err(refused)?;
         if validate_only {
             return Ok(loan.view(expected, false));
         }

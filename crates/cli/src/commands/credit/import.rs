@@ -31,7 +31,9 @@ const CALLS_AT_ONCE: usize = 32;
 /// day_count, bill_day, arrears, penalties and product. Nothing is imported unless every row is good. A loan that was
 /// imported before with the same figures is skipped, so it is safe to run the command again.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  paycore credit import loans.csv --currency CNY --dry-run")]
+#[command(
+    after_help = "Example:\n  paycore credit import loans.csv --currency CNY --due-after-days 8 --dry-run"
+)]
 #[expect(clippy::doc_markdown, reason = "the text is the command's help")]
 pub(super) struct Args {
     /// The table of loans
@@ -43,6 +45,9 @@ pub(super) struct Args {
     /// The product of rows that name none
     #[arg(long, value_name = "NAME", default_value = CASH_LOAN)]
     pub(super) product: String,
+    /// Days from the end of a period to its due date, by the loans' contracts. A product with another number takes no loan
+    #[arg(long, value_name = "DAYS", default_value_t = 0)]
+    pub(super) due_after_days: u32,
     /// How to read dates that end with the year, such as 01/02/2027
     #[arg(long, value_enum, value_name = "ORDER")]
     pub(super) date_order: Option<DateOrder>,
@@ -124,7 +129,7 @@ async fn send(
             let failure = Failure::from(error).in_currency(currency);
             let is_rows = |code: &str| code == "INVALID_FIELD" || code.ends_with("_NOT_FOUND");
             if is_rejected || failure.code().is_some_and(is_rows) {
-                return Ok(Err(failure.message().to_owned()));
+                return Ok(Err(failure.message().replace("due_after_days", "--due-after-days")));
             }
             Err(failure)
         }

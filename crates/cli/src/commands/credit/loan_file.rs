@@ -58,6 +58,7 @@ struct Columns<'a> {
     optional: [Option<ColumnName>; 6],
     currency: Currency,
     product: &'a str,
+    due_after_days: u32,
     date_order: Option<DateOrder>,
 }
 
@@ -143,6 +144,7 @@ impl<'a> Columns<'a> {
             optional: OPTIONAL.map(|title| table.column(title).ok()),
             currency: read_currency(&args.currency)?,
             product: &args.product,
+            due_after_days: args.due_after_days,
             date_order: args.date_order,
         })
     }
@@ -171,6 +173,7 @@ impl<'a> Columns<'a> {
             arrears_minor: arrears.map(amount).transpose()?,
             penalties_minor: penalties.map_or(Ok(0), amount)?,
             validate_only: false,
+            due_after_days: self.due_after_days,
         };
         let unpaid_from = date.plus_months(paid_periods.cast_signed());
         Ok(Loan { other_ids: Vec::new(), row: record.row, request, unpaid_from })

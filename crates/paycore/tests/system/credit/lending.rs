@@ -24,7 +24,7 @@ impl Scene {
     }
 
     fn import(&self, flags: &str) -> Value {
-        self.json(&format!("credit import loans.csv --currency CNY {flags}"))
+        self.json(&format!("credit import loans.csv --currency CNY --due-after-days 8 {flags}"))
     }
 }
 
@@ -53,18 +53,21 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
         ("B-8,shop,1200,12,listed,,2026-07-02,6,,", "billing day"),
     ];
     scene.write_loans(&format!("{HEADER}\n{LOANS}{}", bad.map(|(row, _)| row).join("\n")));
-    let (_, _, errors) = scene.cluster.run("credit import loans.csv --currency CNY");
+    let (_, _, errors) =
+        scene.cluster.run("credit import loans.csv --currency CNY --due-after-days 8");
     for (row, (_, why)) in (4..).zip(bad) {
         let said = |line: &str| line.contains(&format!("row {row}:")) && line.contains(why);
         assert!(errors.lines().any(said), "row {row}: {errors}");
     }
 
     scene.write_loans(&format!("{}\n{LOANS}", HEADER.replace("arrears", "overdue")));
-    let (_, _, errors) = scene.cluster.run("credit import loans.csv --currency CNY --dry-run");
+    let (_, _, errors) =
+        scene.cluster.run("credit import loans.csv --currency CNY --due-after-days 8 --dry-run");
     assert!(errors.contains("the column `overdue` is not known"), "{errors}");
     assert_eq!(scene.import("--dry-run --ignore-column Overdue")["imported"], 2);
 
     scene.write_loans(&format!("{HEADER}\n{LOANS}"));
+    scene.fails("credit import loans.csv --currency CNY", "cash-loan would make that 8");
     for flags in ["--dry-run", ""] {
         let done = scene.import(flags);
         let shown =
@@ -82,9 +85,12 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
     let again = scene.import("--date-order dmy");
     assert_eq!(json!([again["imported"], again["already_imported"]]), json!([0, 1]));
     scene.write_loans(&format!("{HEADER}\n7,me,1200,12,flat-fee,0%,2026-07-01,5,,\n"));
-    scene.fails("credit import loans.csv --currency CNY", "was imported with other figures");
+    scene.fails(
+        "credit import loans.csv --currency CNY --due-after-days 8",
+        "was imported with other figures",
+    );
     scene.write_loans(&format!("{HEADER}\na-2,me,1200,12,flat-fee,0%,2026-07-01,6,,\n"));
-    scene.fails("credit import loans.csv --currency CNY", SHOP);
+    scene.fails("credit import loans.csv --currency CNY --due-after-days 8", SHOP);
 
     let (_, csv, _) = scene.cluster.run("credit portfolio --csv");
     let expected = "cash-loan,CNY,2,2,1,1350.00,0.00,2.00,1352.00,600.00,0.00,752.00,0.00,0.00,\
@@ -93,7 +99,7 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
 
     scene.json("credit autopay shop full --product cash-loan");
     scene.write_loans(&format!("{HEADER}\nA-3,shop,1200,12,flat-fee,0%,2026-07-01,6,,\n"));
-    scene.fails("credit import loans.csv --currency CNY", "has autopay");
+    scene.fails("credit import loans.csv --currency CNY --due-after-days 8", "has autopay");
     scene.json("audit");
 }
 

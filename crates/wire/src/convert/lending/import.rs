@@ -20,6 +20,7 @@ pub struct LoanImport {
     pub import: Import,
     /// The currency of its amounts.
     pub currency: Currency,
+    due_after_days: u32,
     tenant: TenantId,
 }
 
@@ -80,7 +81,8 @@ impl LoanImport {
             penalties,
         };
         let line = LineId::new(account, &asked.product);
-        Ok(Self { line, import: Import { id, loan }, currency, tenant: context.tenant })
+        let (due_after_days, tenant) = (asked.due_after_days, context.tenant);
+        Ok(Self { line, import: Import { id, loan }, currency, due_after_days, tenant })
     }
 
     #[must_use]
@@ -147,6 +149,22 @@ impl LoanImport {
             return Err(status::refusal(&Refusal::field("product", why)));
         }
         line.import(&self.import.loan).map(|(_, loan)| loan).map_err(|why| self.explain(why))
+    }
+
+    /// Refuses a loan whose due dates would move. A line has one bill for all its loans, so it cannot keep a loan's own.
+    pub fn check_due_dates(&self, preview: &ImportedLoan) -> Result<(), Refusal> {
+        let (due, stated) = (preview.last_due, self.due_after_days);
+        let months = [Some(due), due.plus_months(-1)].into_iter().flatten();
+        let mut ends = months.map(|date| date.month().day(self.import.loan.bill_day));
+        let days = ends.find(|end| *end <= due).map_or(0, |end| due.days_since(end));
+        if days == stated {
+            return Ok(());
+        }
+        let why = format!(
+            "the loan is due {stated} days after each period, but {} would make that {days}; use a product with `\"due\": {{\"after_days\": {stated}}}`, or state {days} if the contract says so",
+            self.line.product
+        );
+        Err(Refusal::field("due_after_days", why))
     }
 
     /// Opens the line. It gets no limit, because an import grants no new credit.
