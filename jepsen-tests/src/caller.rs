@@ -257,7 +257,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
 fn failed(error: &Error, is_change: bool) -> End {
     let code = error.code().map_or_else(|| "no_answer".to_owned(), str::to_lowercase);
     let refusal = match error {
-        Error::Rejected { replayed, .. } => {
+        Error::Rejected { replayed, .. } | Error::KeyInUse { replayed, .. } => {
             NoEffect { rejected: is_change, replayed: *replayed, left: limits::left(error) }
         }
         Error::NotProposed { .. }

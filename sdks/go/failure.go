@@ -88,7 +88,7 @@ func failureOfOutcome(outcome *v1.Outcome) *failure {
 	if outcome.GetPosted() != nil {
 		return nil
 	}
-	if said := cmp.Or(outcome.GetRejected(), outcome.GetPartlyPaid()); said != nil {
+	if said := cmp.Or(outcome.GetRejected(), outcome.GetKeyInUse(), outcome.GetPartlyPaid()); said != nil {
 		details := Details{Code: said.Code, Message: said.Message, Metadata: said.Metadata}
 		return &failure{kind: rejected, Details: details, replayed: said.Replayed}
 	}

@@ -268,7 +268,8 @@ impl From<client::Error> for Failure {
     fn from(error: client::Error) -> Self {
         let exit = error.exit_code();
         match error {
-            client::Error::Rejected { code, message, replayed, .. } => {
+            client::Error::Rejected { code, message, replayed, .. }
+            | client::Error::KeyInUse { code, message, replayed, .. } => {
                 let before = if replayed { " (replayed)" } else { "" };
                 let has_minor_units = amounts::has_minor_units(&code, &message);
                 let lacks_unit = has_minor_units && !message.contains(MINOR_UNITS);

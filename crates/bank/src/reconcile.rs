@@ -397,7 +397,7 @@ impl Reconciler {
         }
         match client.resolve_repayment((id, side == Bank::Payers), true).await {
             Ok(_) => {}
-            Err(Error::Rejected { .. }) => return Ok(unasked),
+            Err(Error::Rejected { .. } | Error::KeyInUse { .. }) => return Ok(unasked),
             Err(why) => return Err(why.into()),
         }
         // Another result may have arrived meanwhile, so read the current state.
@@ -426,7 +426,9 @@ impl Reconciler {
                 Ok(Difference { what: DifferenceKind::WrittenDown, ..other })
             }
             // The reference is invalid, or another tenant has the repayment.
-            Err(Error::Rejected { .. } | Error::Refused { .. }) => Ok(unasked),
+            Err(Error::Rejected { .. } | Error::KeyInUse { .. } | Error::Refused { .. }) => {
+                Ok(unasked)
+            }
             Err(why) => Err(why.into()),
         }
     }

@@ -141,7 +141,7 @@ impl History for ClusterHistory<'_> {
         match self.outcomes.ask((payer, key.to_owned()), send).await? {
             None => Ok(Outcome::Unused),
             Some(Ok(posted)) => Ok(Outcome::Paid(posted.transfer, posted.at)),
-            Some(Err(Error::Rejected { .. })) => Ok(Outcome::Rejected),
+            Some(Err(Error::Rejected { .. } | Error::KeyInUse { .. })) => Ok(Outcome::Rejected),
             Some(Err(why)) => Err(why.into()),
         }
     }

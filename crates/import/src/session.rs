@@ -64,7 +64,8 @@ fn verdict(result: Result<Posted, Error>) -> Verdict {
         Verdict::NoOutcome(NoOutcome { code, message, maybe_done, retryable })
     };
     match error {
-        Error::Rejected { code, message, replayed, .. } => {
+        Error::Rejected { code, message, replayed, .. }
+        | Error::KeyInUse { code, message, replayed, .. } => {
             Verdict::Rejected { code, message, replayed }
         }
         Error::NotProposed { code, message, .. } | Error::Refused { code, message, .. } => {

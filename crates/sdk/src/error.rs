@@ -39,6 +39,19 @@ pub enum Error {
         /// Whether this is the stored outcome of an earlier request with the same key.
         replayed: bool,
     },
+    /// Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money. Find out what it
+    /// did before you pay with a new key.
+    #[error("{code}: {message}")]
+    KeyInUse {
+        /// The error code.
+        code: String,
+        /// A human-readable message.
+        message: String,
+        /// Machine-readable details.
+        metadata: Vec<(String, String)>,
+        /// Whether this is the stored outcome of an earlier request with the same key.
+        replayed: bool,
+    },
     /// Some legs of a multi-leg transfer are paid, and [`Self::returned_split`] has those that came back. This is final for
     /// its idempotency key.
     #[error("PARTLY_PAID: {message}")]
@@ -94,6 +107,7 @@ impl Error {
     pub fn code(&self) -> Option<&str> {
         match self {
             Self::Rejected { code, .. }
+            | Self::KeyInUse { code, .. }
             | Self::NotProposed { code, .. }
             | Self::Refused { code, .. } => Some(code),
             Self::PartlyPaid { .. } => Some(PARTLY_PAID),
@@ -108,6 +122,7 @@ impl Error {
         match self {
             Self::Unknown { .. } => true,
             Self::Rejected { .. }
+            | Self::KeyInUse { .. }
             | Self::PartlyPaid { .. }
             | Self::NotProposed { .. }
             | Self::NotConnected { .. }
@@ -125,6 +140,7 @@ impl Error {
             }
             Self::NotConnected { .. } | Self::Unknown { .. } => true,
             Self::Rejected { .. }
+            | Self::KeyInUse { .. }
             | Self::PartlyPaid { .. }
             | Self::Refused { .. }
             | Self::Unreadable(_) => false,
@@ -137,6 +153,7 @@ impl Error {
         match self {
             Self::NotProposed { retry_after, .. } => *retry_after,
             Self::Rejected { .. }
+            | Self::KeyInUse { .. }
             | Self::PartlyPaid { .. }
             | Self::NotConnected { .. }
             | Self::Unknown { .. }
@@ -148,7 +165,10 @@ impl Error {
     /// The typed rejection. For a code of a later release, use [`Self::code`] and the metadata.
     #[must_use]
     pub fn rejection(&self) -> Option<Rejection> {
-        let Self::Rejected { code, metadata, .. } = self else { return None };
+        let (Self::Rejected { code, metadata, .. } | Self::KeyInUse { code, metadata, .. }) = self
+        else {
+            return None;
+        };
         wire::reply::rejection(code, |name| {
             let (_, value) = metadata.iter().find(|(known, _)| known == name)?;
             Some(value.as_str())
@@ -177,9 +197,10 @@ impl Error {
     pub fn exit_code(&self) -> u8 {
         let entry = self.code().and_then(catalogue::find);
         match self {
-            Self::Rejected { .. } | Self::PartlyPaid { .. } | Self::Refused { .. } => {
-                entry.map_or(EXIT_REJECTED, |entry| entry.exit)
-            }
+            Self::Rejected { .. }
+            | Self::KeyInUse { .. }
+            | Self::PartlyPaid { .. }
+            | Self::Refused { .. } => entry.map_or(EXIT_REJECTED, |entry| entry.exit),
             Self::NotProposed { .. } => entry.map_or(EXIT_TEMPORARY, |entry| entry.exit),
             Self::NotConnected { .. } => EXIT_TEMPORARY,
             Self::Unknown { .. } => EXIT_UNKNOWN,
@@ -197,6 +218,7 @@ impl Error {
                 Self::Unknown { message: format!("{code}: {message}") }
             }
             Self::Rejected { .. }
+            | Self::KeyInUse { .. }
             | Self::PartlyPaid { .. }
             | Self::Unknown { .. }
             | Self::Unreadable(_) => self,
@@ -262,6 +284,9 @@ impl Error {
     ) -> Self {
         if ReturnedSplit::read(&metadata).is_some_and(|split| split.is_partly_paid()) {
             return Self::PartlyPaid { message, metadata, replayed };
+        }
+        if v1::Rejected::means_key_in_use(&code) {
+            return Self::KeyInUse { code, message, metadata, replayed };
         }
         Self::Rejected { code, message, metadata, replayed }
     }
@@ -342,11 +367,19 @@ mod tests {
     }
 
     #[test]
+    fn a_key_that_may_have_paid_is_no_rejection() {
+        for rejection in [Rejection::KeyReused, Rejection::KeyTooOld { cut_off: Time(17) }] {
+            let reply = Reply::Answer(ledger::Answer { outcome: Err(rejection), replayed: false });
+            assert!(matches!(outcome(&reply, None).result, Some(v1::outcome::Result::KeyInUse(_))));
+            assert!(matches!(of_many(reply), Error::KeyInUse { .. }));
+        }
+    }
+
+    #[test]
     fn a_rejections_numbers_come_through() {
         for rejection in [
             Rejection::Insufficient { available: 3_000, requested: 9_900 },
             Rejection::HoldExceeded { remaining: 1, requested: u64::MAX },
-            Rejection::KeyTooOld { cut_off: Time(17) },
             Rejection::AccountInUse { blockers: Blocker::iter().collect() },
         ] {
             let replayed = Error::of_status(&status::rejection(&rejection, true));

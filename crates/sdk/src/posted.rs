@@ -68,9 +68,11 @@ impl Posted {
     pub(crate) fn of_outcome(outcome: &v1::Outcome) -> Result<Self, Error> {
         match &outcome.result {
             Some(OutcomeResult::Posted(posted)) => Self::read(posted),
-            Some(OutcomeResult::Rejected(rejected) | OutcomeResult::PartlyPaid(rejected)) => {
-                Err(Error::of_rejected(rejected))
-            }
+            Some(
+                OutcomeResult::Rejected(rejected)
+                | OutcomeResult::KeyInUse(rejected)
+                | OutcomeResult::PartlyPaid(rejected),
+            ) => Err(Error::of_rejected(rejected)),
             Some(OutcomeResult::Failed(failed)) => Err(Error::of_failed(failed)),
             None => Err(Error::Unknown { message: "an outcome came without a result".to_owned() }),
         }

@@ -201,7 +201,10 @@ impl<R: Requests> Watch<R> {
                     remembered.add(payment);
                 } else if matches!(
                     result,
-                    Ok(_) | Err(Error::Rejected { .. } | Error::PartlyPaid { .. })
+                    Ok(_)
+                        | Err(Error::Rejected { .. }
+                            | Error::KeyInUse { .. }
+                            | Error::PartlyPaid { .. })
                 ) {
                     remembered.remove(&payment);
                 }

@@ -48,7 +48,8 @@ async fn send(
 fn returned_legs(error: &Error) -> Option<ReturnedSplit> {
     match error {
         Error::Rejected { .. } | Error::PartlyPaid { .. } => error.returned_split(),
-        Error::Refused { .. }
+        Error::KeyInUse { .. }
+        | Error::Refused { .. }
         | Error::NotProposed { .. }
         | Error::NotConnected { .. }
         | Error::Unknown { .. }

@@ -133,7 +133,9 @@ fn reply(result: Result<Posted, Error>) -> Reply {
         Err(error) => match (rejection(&error), &error) {
             (
                 Some(rejection),
-                Error::Rejected { replayed, .. } | Error::PartlyPaid { replayed, .. },
+                Error::Rejected { replayed, .. }
+                | Error::KeyInUse { replayed, .. }
+                | Error::PartlyPaid { replayed, .. },
             ) => (Err(rejection), *replayed),
             _ => {
                 let failure = Failure::iter().find(|one| error.code() == Some(one.code()));

@@ -68,6 +68,7 @@ impl From<client::Error> for ApiError {
     fn from(error: client::Error) -> Self {
         let (code, message) = match &error {
             client::Error::Rejected { code, message, .. }
+            | client::Error::KeyInUse { code, message, .. }
             | client::Error::Refused { code, message, .. } => (translate(code), message.as_str()),
             client::Error::NotProposed { .. }
             | client::Error::PartlyPaid { .. }

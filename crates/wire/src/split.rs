@@ -120,17 +120,6 @@ impl SplitOutcome {
     }
 }
 
-impl From<v1::Rejected> for v1::Outcome {
-    fn from(rejected: v1::Rejected) -> Self {
-        use v1::outcome::Result::{PartlyPaid, Rejected};
-
-        let is_partly_paid = rejected.code == PARTLY_PAID;
-        Self {
-            result: Some(if is_partly_paid { PartlyPaid(rejected) } else { Rejected(rejected) }),
-        }
-    }
-}
-
 fn write_indexes(legs: &[u8]) -> String {
     legs.iter().map(u8::to_string).collect::<Vec<_>>().join(",")
 }

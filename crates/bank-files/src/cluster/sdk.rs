@@ -135,9 +135,9 @@ impl Sdk {
                 id: posted.hold.map_or_else(|| posted.transfer.to_string(), |it| it.to_string()),
                 is_replayed: is_old || posted.replayed,
             }),
-            Err(ref error @ Error::Rejected { replayed, .. }) => {
-                Ok(Outcome::Rejected { why: explain(error), is_replayed: is_old || replayed })
-            }
+            Err(
+                ref error @ (Error::Rejected { replayed, .. } | Error::KeyInUse { replayed, .. }),
+            ) => Ok(Outcome::Rejected { why: explain(error), is_replayed: is_old || replayed }),
             Err(error @ Error::Refused { .. }) => Ok(Outcome::Refused { why: explain(&error) }),
             Err(error) => Err(error.into()),
         }

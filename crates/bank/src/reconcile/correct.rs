@@ -28,7 +28,7 @@ impl Reconciler {
                 Ok(name) => difference.suspense = name,
                 // The payment belongs to an unlisted tenant, is not booked as paid, or was already
                 // corrected.
-                Err(Error::Rejected { .. }) => {}
+                Err(Error::Rejected { .. } | Error::KeyInUse { .. }) => {}
                 Err(why) => return Err(why.into()),
             }
         }

@@ -31,7 +31,7 @@ pub(super) fn is_retry(
     let Some(key) = &key.idempotency_key else { return Ok(false) };
     let outcome = current(context, async |client: &Client| {
         match client.outcome(Subject::Customer(customer), Operation::Transfer, key).await {
-            Ok(_) | Err(Error::Rejected { .. }) => Ok(()),
+            Ok(_) | Err(Error::Rejected { .. } | Error::KeyInUse { .. }) => Ok(()),
             Err(why) => Err(why),
         }
     })?;

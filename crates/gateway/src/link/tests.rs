@@ -212,9 +212,9 @@ async fn codes(finished: oneshot::Receiver<Finished>) -> Vec<String> {
     let outcomes = finished.await.unwrap().outcomes().into_iter();
     let codes = outcomes.map(|outcome| match outcome.result.unwrap() {
         outcome::Result::Posted(_) => "posted".to_owned(),
-        outcome::Result::Rejected(rejected) | outcome::Result::PartlyPaid(rejected) => {
-            rejected.code
-        }
+        outcome::Result::Rejected(rejected)
+        | outcome::Result::KeyInUse(rejected)
+        | outcome::Result::PartlyPaid(rejected) => rejected.code,
         outcome::Result::Failed(failed) => failed.code,
     });
     codes.collect()

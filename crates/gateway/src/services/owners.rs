@@ -181,7 +181,12 @@ impl Api {
                     }
                     // Either the record exists, or the wallet is closed and the caller's own
                     // request will report that.
-                    Some(Outcome::Posted(_) | Outcome::Rejected(_) | Outcome::PartlyPaid(_)) => {}
+                    Some(
+                        Outcome::Posted(_)
+                        | Outcome::Rejected(_)
+                        | Outcome::KeyInUse(_)
+                        | Outcome::PartlyPaid(_),
+                    ) => {}
                     Some(Outcome::Failed(_)) | None => {
                         return Err(status::failure(Failure::NoLeader, None));
                     }

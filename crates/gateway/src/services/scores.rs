@@ -183,6 +183,6 @@ fn is_open(outcome: &v1::Outcome) -> bool {
     match &outcome.result {
         Some(Outcome::Posted(_)) => true,
         Some(Outcome::Rejected(why)) => why.code == Rejection::ScoreExists.code(),
-        Some(Outcome::Failed(_) | Outcome::PartlyPaid(_)) | None => false,
+        Some(Outcome::Failed(_) | Outcome::KeyInUse(_) | Outcome::PartlyPaid(_)) | None => false,
     }
 }

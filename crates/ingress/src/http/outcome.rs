@@ -45,6 +45,8 @@ pub(super) enum Outcome {
     Failed(Failed),
     /// Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`.
     PartlyPaid(Rejected),
+    /// Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money. Final.
+    KeyInUse(Rejected),
 }
 
 /// A final rejection by the ledger.
@@ -83,6 +85,7 @@ impl Outcome {
             Some(OutcomeResult::Posted(posted)) => Self::Posted(posted.into()),
             Some(OutcomeResult::Rejected(rejected)) => Self::Rejected(rejected.into()),
             Some(OutcomeResult::PartlyPaid(split)) => Self::PartlyPaid(split.into()),
+            Some(OutcomeResult::KeyInUse(taken)) => Self::KeyInUse(taken.into()),
             Some(OutcomeResult::Failed(failed)) => Self::Failed(Failed::shown(failed, place)),
             None => Self::Failed(Failed::unknown()),
         }

@@ -118,6 +118,7 @@ async fn over_grpc() {
             match outcome.result.as_ref().unwrap() {
                 v1::outcome::Result::Posted(_) => posted += 1,
                 v1::outcome::Result::Rejected(_)
+                | v1::outcome::Result::KeyInUse(_)
                 | v1::outcome::Result::PartlyPaid(_)
                 | v1::outcome::Result::Failed(_) => {
                     let code = said(outcome);

@@ -148,6 +148,7 @@ async fn a_batch_is_answered_in_order() {
         .map(|outcome| match outcome.result.as_ref().unwrap() {
             v1::outcome::Result::Posted(posted) => !posted.resource.is_empty(),
             v1::outcome::Result::Rejected(_)
+            | v1::outcome::Result::KeyInUse(_)
             | v1::outcome::Result::PartlyPaid(_)
             | v1::outcome::Result::Failed(_) => false,
         })

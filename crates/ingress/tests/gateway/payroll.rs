@@ -55,6 +55,7 @@ async fn each_row_is_paid_once() {
     for _ in 0..2 {
         let outcomes = client.submit_payroll(asked.clone()).await.unwrap().into_inner().outcomes;
         assert_eq!(said(&outcomes[1]), "KEY_REUSED");
+        assert!(matches!(outcomes[1].result, Some(v1::outcome::Result::KeyInUse(_))));
         assert_eq!((cluster.balance(&shop), cluster.balance(&lin)), (40, 261));
     }
 }

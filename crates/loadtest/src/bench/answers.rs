@@ -33,7 +33,7 @@ pub(super) struct BatchAnswer {
 /// A subset of `Outcome`.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct OutcomeAnswer {
-    #[prost(oneof = "AnswerKind", tags = "1, 2, 3")]
+    #[prost(oneof = "AnswerKind", tags = "1, 2, 3, 5")]
     said: Option<AnswerKind>,
 }
 
@@ -45,6 +45,8 @@ enum AnswerKind {
     Rejected(RejectedAnswer),
     #[prost(message, tag = "3")]
     Failed(FailedAnswer),
+    #[prost(message, tag = "5")]
+    KeyInUse(RejectedAnswer),
 }
 
 /// A subset of `Posted`.
@@ -186,9 +188,10 @@ impl From<OutcomeAnswer> for AttemptResult {
     fn from(answer: OutcomeAnswer) -> Self {
         match answer.said {
             Some(AnswerKind::Posted(posted)) => posted.into(),
-            Some(AnswerKind::Rejected(RejectedAnswer { code, replayed })) => {
-                Self::Rejected { code, replayed }
-            }
+            Some(
+                AnswerKind::Rejected(RejectedAnswer { code, replayed })
+                | AnswerKind::KeyInUse(RejectedAnswer { code, replayed }),
+            ) => Self::Rejected { code, replayed },
             Some(AnswerKind::Failed(FailedAnswer { code, outcome_unknown, retryable })) => {
                 Self::Failed { code, unknown: outcome_unknown, retryable }
             }

@@ -40,7 +40,9 @@ impl Customers {
         // Existing data may have rules that reject a step, such as lower limits. The demo must
         // still start.
         let opened = match Box::pin(open_all(client)).await {
-            Err(error @ (Error::Rejected { .. } | Error::Refused { .. })) => {
+            Err(
+                error @ (Error::Rejected { .. } | Error::KeyInUse { .. } | Error::Refused { .. }),
+            ) => {
                 screen.warn(format_args!("the sample customers were not added: {error}"));
                 return Ok(None);
             }
@@ -110,7 +112,8 @@ async fn set_handles(client: &Client, wallets: [AccountId; 3]) -> Result<(), Err
     for (wallet, handle) in wallets.chain([(wallet::ALIAS.to_owned(), "@mei")]) {
         match client.set_handle(wallet, handle, &key("handle")).await {
             // The user may have closed the wallet, or given its handle to another.
-            Ok(_) | Err(Error::Rejected { .. } | Error::Refused { .. }) => {}
+            Ok(_)
+            | Err(Error::Rejected { .. } | Error::KeyInUse { .. } | Error::Refused { .. }) => {}
             Err(error) => return Err(error),
         }
     }

@@ -51,7 +51,9 @@ fn code<T>(said: Result<T, Status>) -> String {
 fn codes(outcomes: &[v1::Outcome]) -> Vec<String> {
     let said = outcomes.iter().map(|outcome| match outcome.result.as_ref().unwrap() {
         v1::outcome::Result::Posted(_) => "done".to_owned(),
-        v1::outcome::Result::Rejected(no) | v1::outcome::Result::PartlyPaid(no) => no.code.clone(),
+        v1::outcome::Result::Rejected(no)
+        | v1::outcome::Result::KeyInUse(no)
+        | v1::outcome::Result::PartlyPaid(no) => no.code.clone(),
         v1::outcome::Result::Failed(no) => no.code.clone(),
     });
     said.collect()

@@ -66,9 +66,9 @@ impl Observed {
     fn of_outcome(outcome: &v1::Outcome) -> Option<Self> {
         Some(match outcome.result.as_ref()? {
             v1::outcome::Result::Posted(posted) => Self::posted(posted.replayed),
-            v1::outcome::Result::Rejected(rejected) | v1::outcome::Result::PartlyPaid(rejected) => {
-                Self::Rejected(rejected.code.clone())
-            }
+            v1::outcome::Result::Rejected(rejected)
+            | v1::outcome::Result::KeyInUse(rejected)
+            | v1::outcome::Result::PartlyPaid(rejected) => Self::Rejected(rejected.code.clone()),
             v1::outcome::Result::Failed(failed) => Self::Failed(failed.code.clone()),
         })
     }
@@ -77,7 +77,7 @@ impl Observed {
         let (result, fields) = outcome.as_object()?.iter().next()?;
         Some(match result.as_str() {
             "posted" => Self::posted(fields.is_true("/replayed")),
-            "rejected" => Self::Rejected(fields.text("/code").to_owned()),
+            "rejected" | "key_in_use" => Self::Rejected(fields.text("/code").to_owned()),
             _ => Self::Failed(fields.text("/code").to_owned()),
         })
     }

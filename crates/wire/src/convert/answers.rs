@@ -91,7 +91,7 @@ pub fn outcome(reply: &Reply, made: Option<Made>) -> v1::Outcome {
             OutcomeResult::Posted(v1::Posted { share_minor: (*share).into(), ..posted })
         }
         Reply::Answer(Answer { outcome: Err(rejection), replayed }) => {
-            OutcomeResult::Rejected(rejected(rejection, *replayed))
+            return rejected(rejection, *replayed).into();
         }
         Reply::Failure(failure) => OutcomeResult::Failed(failed(*failure)),
     };
@@ -116,6 +116,26 @@ pub(crate) fn failed(failure: Failure) -> v1::Failed {
         outcome_unknown: failure.is_unknown(),
         retryable: failure.entry().retryable,
         field_violations: Vec::new(),
+    }
+}
+
+impl v1::Rejected {
+    /// Whether an error code says that another request has the key, or may have had it.
+    #[must_use]
+    pub fn means_key_in_use(code: &str) -> bool {
+        matches!(code, "KEY_REUSED" | "KEY_TOO_OLD")
+    }
+}
+
+/// `rejected` promises that no money moved, so the final answers that cannot promise it have their own outcomes.
+impl From<v1::Rejected> for v1::Outcome {
+    fn from(rejected: v1::Rejected) -> Self {
+        let result = match rejected.code.as_str() {
+            crate::split::PARTLY_PAID => OutcomeResult::PartlyPaid(rejected),
+            code if v1::Rejected::means_key_in_use(code) => OutcomeResult::KeyInUse(rejected),
+            _ => OutcomeResult::Rejected(rejected),
+        };
+        Self { result: Some(result) }
     }
 }
 

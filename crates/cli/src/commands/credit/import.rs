@@ -125,7 +125,8 @@ async fn send(
     match client.import_loan(request).await {
         Ok(loan) => Ok(Ok(loan)),
         Err(error) => {
-            let is_rejected = matches!(error, client::Error::Rejected { .. });
+            let is_rejected =
+                matches!(error, client::Error::Rejected { .. } | client::Error::KeyInUse { .. });
             let failure = Failure::from(error).in_currency(currency);
             let is_rows = |code: &str| code == "INVALID_FIELD" || code.ends_with("_NOT_FOUND");
             if is_rejected || failure.code().is_some_and(is_rows) {

@@ -54,9 +54,7 @@ impl Report {
             let outcome = match result {
                 Some(Ok(posted)) if posted.replayed || args.dry_run => PAID_BEFORE,
                 Some(Ok(_)) => PAID,
-                Some(Err(Error::Rejected { code, .. })) if args.dry_run && code != "KEY_REUSED" => {
-                    "rejected before"
-                }
+                Some(Err(Error::Rejected { code, .. })) if args.dry_run => "rejected before",
                 Some(Err(Error::Unreadable(_))) => "OUTCOME_UNKNOWN",
                 Some(Err(why)) => why.code().unwrap_or("not sent"),
                 None => TO_PAY,
@@ -125,7 +123,7 @@ impl Show for Report {
 pub(super) fn verdict(results: &[Result<Posted, Error>]) -> Result<(), Failure> {
     let errors = || results.iter().filter_map(|result| result.as_ref().err());
     // Only a rejection is final: a row that did not reach the ledger may have been paid by an earlier run.
-    let is_open = |why: &Error| !matches!(why, Error::Rejected { .. });
+    let is_open = |why: &Error| !matches!(why, Error::Rejected { .. } | Error::KeyInUse { .. });
     let Some(worst) =
         errors().max_by_key(|why| (why.is_unknown(), why.is_retryable(), is_open(why)))
     else {

@@ -44,6 +44,7 @@ fn codes(mut finished: oneshot::Receiver<Finished>) -> Vec<String> {
     let said = outcomes.into_iter().map(|outcome| match outcome.result.unwrap() {
         wire::proto::v1::outcome::Result::Posted(_) => "posted".to_owned(),
         wire::proto::v1::outcome::Result::Rejected(no)
+        | wire::proto::v1::outcome::Result::KeyInUse(no)
         | wire::proto::v1::outcome::Result::PartlyPaid(no) => no.code,
         wire::proto::v1::outcome::Result::Failed(no) => no.code,
     });

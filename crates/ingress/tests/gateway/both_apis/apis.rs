@@ -167,6 +167,9 @@ fn outcome(outcome: &v1::Outcome) -> Value {
         v1::outcome::Result::Rejected(no) => json!({ "rejected": {
             "code": no.code, "message": no.message, "metadata": no.metadata, "replayed": no.replayed,
         }}),
+        v1::outcome::Result::KeyInUse(no) => json!({ "key_in_use": {
+            "code": no.code, "message": no.message, "metadata": no.metadata, "replayed": no.replayed,
+        }}),
         v1::outcome::Result::PartlyPaid(no) => json!({ "partly_paid": {
             "code": no.code, "message": no.message, "metadata": no.metadata, "replayed": no.replayed,
         }}),

@@ -436,7 +436,9 @@ pub(crate) fn wanted(request: v1::TransferRequest) -> v1::Request {
 pub(crate) fn said(outcome: &v1::Outcome) -> &str {
     match outcome.result.as_ref().unwrap() {
         v1::outcome::Result::Posted(_) => "posted",
-        v1::outcome::Result::Rejected(no) | v1::outcome::Result::PartlyPaid(no) => &no.code,
+        v1::outcome::Result::Rejected(no)
+        | v1::outcome::Result::KeyInUse(no)
+        | v1::outcome::Result::PartlyPaid(no) => &no.code,
         v1::outcome::Result::Failed(no) => &no.code,
     }
 }

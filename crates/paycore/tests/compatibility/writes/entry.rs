@@ -116,7 +116,9 @@ impl Answer {
         let answer = Self::of_error(&body["code"], &body["message"], body["replayed"] == true);
         let is_final = catalogue::find(answer.code()).unwrap().kind == Kind::Rejection;
         let usual = if is_final { "rejected" } else { "failed" };
-        Self { odd_status: (status != usual).then(|| status.clone()), ..answer }
+        // The last release has no such outcome, and the codes are compared anyway.
+        let is_usual = status == usual || status == "key_in_use";
+        Self { odd_status: (!is_usual).then(|| status.clone()), ..answer }
     }
 }
 

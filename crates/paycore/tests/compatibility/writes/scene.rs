@@ -133,7 +133,8 @@ impl Scene {
             let is_final = answer.error.is_some() || answer.body.to_string().contains(&awaited);
             if is_final { Ok(answer) } else { Err(answer) }
         });
-        let failure = find(&body, "rejected", "").or_else(|| find(&body, "failed", ""));
+        let failure =
+            ["rejected", "key_in_use", "failed"].iter().find_map(|it| find(&body, it, ""));
         let failure = failure.map(|it| (it["code"].to_string(), it["message"].to_string()));
         if let Some((code, message)) = error.or(failure) {
             return Err(format!("{} gets {code}: {message}", call.method.name()));

@@ -75,8 +75,13 @@ record Fault(
 
   /** The fault of an outcome that is not {@code posted}. */
   static Fault ofOutcome(Outcome outcome) {
-    if (outcome.hasRejected() || outcome.hasPartlyPaid()) {
-      var rejected = outcome.hasRejected() ? outcome.getRejected() : outcome.getPartlyPaid();
+    var rejected = switch (outcome.getResultCase()) {
+      case REJECTED -> outcome.getRejected();
+      case KEY_IN_USE -> outcome.getKeyInUse();
+      case PARTLY_PAID -> outcome.getPartlyPaid();
+      default -> null;
+    };
+    if (rejected != null) {
       Map<String, String> metadata = new HashMap<>(rejected.getMetadataMap());
       if (rejected.getReplayed()) {
         metadata.put(REPLAYED, "true");
