@@ -65,7 +65,17 @@ export const revokeCredential = ({ name, kind, label }: Credential) =>
     title: kind === 'merchant_key' ? t('Revoke the merchant key', '吊销商户密钥') : t('Revoke the session', '吊销会话'),
     hint: t(`Every gateway refuses ${label ? `"${label}"` : 'it'} at once. This cannot be undone.`, `所有网关将立即拒绝${label ? `“${label}”` : '它'}，此操作无法撤销。`),
     isPrivileged: kind === 'merchant_key' || undefined,
-    fields: {},
-    command: (_, key) => paycore('credential revoke', [name], {}, key),
-    run: (_, key) => post(`${name}:revoke`, {}, key),
+    fields: {
+      webhook: {
+        label: t('Webhook and return address', '回调地址和返回地址'),
+        isHidden: kind !== 'merchant_key',
+        choices: [
+          ['', t('Choose…', '请选择…')],
+          ['keep', t('Keep them: the key was rotated', '保留：密钥已轮换')],
+          ['end', t('End them: the key has leaked', '终止：密钥已泄露')],
+        ],
+      },
+    },
+    command: ({ webhook }, key) => paycore('credential revoke', [name], { webhook }, key),
+    run: ({ webhook }, key) => post(`${name}:revoke`, webhook ? { webhook } : {}, key),
   });

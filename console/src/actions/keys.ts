@@ -50,7 +50,7 @@ export const revokeKey = ({ name }: ApiKey) =>
     isPrivileged: true,
     fields: {
       credentials: {
-        label: t('Sessions and merchant keys', '会话和商户密钥'),
+        label: t('Sessions, merchant keys, webhooks and the API keys that it made', '会话、商户密钥、回调及其创建的 API 密钥'),
         choices: [
           ['', t('Choose…', '请选择…')],
           ['keep', t('Keep them: the key was rotated', '保留：密钥已轮换')],

@@ -144,7 +144,7 @@ test('Support: name a payee, issue credentials, and revoke them', async () => {
 
     for (const [kind, secret] of [['Merchant key', key], ['Customer session', session]]) {
       assert.equal(await statusOf(secret), 200);
-      await user.act(user.button('Revoke', user.row(kind)));
+      await user.act(user.button('Revoke', user.row(kind)), secret === key ? { webhook: 'keep' } : {});
       assert.equal(await statusOf(secret), 401);
     }
     await user.sees('Nothing here.', user.panel('Sessions and merchant keys'));

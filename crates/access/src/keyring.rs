@@ -175,7 +175,7 @@ impl Keyring {
     }
 
     /// Adds the directory's keys and rates. On a conflict this keyring wins, because its file gives
-    /// the operator access when the directory cannot be changed.
+    /// the operator access when the directory cannot be changed. Its revoked keys are left out.
     #[must_use]
     pub fn with(&self, directory: &Directory) -> Self {
         let names: BTreeSet<&str> = self.keys.values().map(|key| key.name.as_str()).collect();
@@ -187,6 +187,9 @@ impl Keyring {
                     if entry.check().is_ok() {
                         keys.entry(entry.mac).or_insert(entry);
                     }
+                }
+                (Name::RevokedKey(..), Record::ApiKey(record)) => {
+                    keys.remove(&KeyMac::of(record.mac));
                 }
                 (Name::Tenant(tenant), Record::Tenant(record)) => {
                     let rate = record

@@ -10,6 +10,7 @@
 mod aliases;
 mod api;
 mod revocations;
+mod revoke_key;
 mod tables;
 
 use std::sync::Arc;

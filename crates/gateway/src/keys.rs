@@ -6,7 +6,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use access::keyring::{Keyring, Rate};
+use access::keyring::{KeyEntry, Keyring, Rate};
 use ledger::{Directory, TenantId};
 use tokio::sync::watch;
 
@@ -63,7 +63,11 @@ impl Keys {
 
     /// Whether the key file has a key of this name, which hides the directory's.
     pub(crate) fn is_in_file(&self, name: &str) -> bool {
-        lock(&self.0).own.file.borrow().entries().any(|key| key.name == name)
+        self.in_file(name).is_some()
+    }
+
+    pub(crate) fn in_file(&self, name: &str) -> Option<KeyEntry> {
+        lock(&self.0).own.file.borrow().entries().find(|key| key.name == name).cloned()
     }
 
     /// The tenant's rate limit in the key file, which overrides the directory's.

@@ -334,7 +334,7 @@ features! {
         UniformRules,
         /// Two simultaneous changes of a table can both pass a gateway's check, so that one resets the other's values.
         CheckedTables,
-        /// The revocation of an API key cannot end sessions and merchant keys.
+        /// The revocation of an API key cannot end sessions, merchant keys, webhooks or the keys that it has created, and a key of the key file cannot be revoked.
         LeakedKeys,
         /// A retry puts an erased wallet's text into the nodes' log again, and no purge follows.
         PurgedRetries,

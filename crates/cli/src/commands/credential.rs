@@ -82,6 +82,10 @@ enum Command {
     Revoke {
         /// Name of the credential, as `paycore credential list` shows it
         name: String,
+        /// Keep the merchant's webhook and return address, for a rotation. Or end both, because the merchant key has leaked.
+        /// Required if there is either
+        #[arg(long, value_name = "ACTION", value_parser = ["keep", "end"])]
+        webhook: Option<String>,
         #[command(flatten)]
         key: KeyArg,
     },
@@ -136,9 +140,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             );
             ListFlags::show(context.screen(), &page, header, row)
         }
-        Command::Revoke { name, key, .. } => {
+        Command::Revoke { name, webhook, key } => {
+            let webhook = super::keys::keep_or_end(webhook.as_deref()).into();
             context.change(key, |client, idempotency_key| async move {
-                let request = v1::RevokeCredentialRequest { idempotency_key, name: name.clone() };
+                let request =
+                    v1::RevokeCredentialRequest { idempotency_key, name: name.clone(), webhook };
                 client.revoke_credential(&request).await
             })
         }

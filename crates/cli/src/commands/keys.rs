@@ -27,7 +27,7 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Create an API key for --tenant and print it once
+    /// Create an API key for --tenant, which is required, and print it once
     ///
     /// Only a keyed hash is stored, so a lost key must be replaced. By default the cluster stores the hash, and every
     /// gateway accepts the key within 2 seconds. With --file it goes into a key file for `paycore gateway --keys`.
@@ -37,17 +37,17 @@ enum Command {
     )]
     New(New),
     List(list::Args),
-    /// Revoke an API key stored in the cluster
+    /// Revoke an API key
     ///
-    /// Gateways reject the key within 2 seconds, or within a minute if they are cut off. To revoke a key in a key file, delete
-    /// its entry.
+    /// Gateways reject the key within 2 seconds, or within a minute if they are cut off. This also revokes a key of
+    /// their key file.
     #[command(after_help = "Example:\n  paycore keys revoke shop --credentials keep")]
     Revoke {
         /// Name of the key
         #[arg(value_name = "NAME")]
         name: String,
-        /// Keep sessions and merchant keys, for a rotation. Or end all of the key's tenant, because the key has leaked; for an
-        /// admin key, those of every tenant. Required if the key could create some
+        /// Keep sessions, merchant keys and webhooks, for a rotation. Or end all of the key's tenant, because the key has leaked;
+        /// for an admin key, those of every tenant and the API keys since its first. Required if the key could create some
         #[arg(long, value_name = "ACTION", value_parser = ["keep", "end"])]
         credentials: Option<String>,
         #[command(flatten)]
@@ -83,12 +83,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::New(args) => new(args, invocation),
         Command::List(args) => list::run(args, invocation),
         Command::Revoke { name, credentials, key } => {
-            let credentials = match credentials.as_deref() {
-                Some("keep") => v1::CredentialAction::Keep,
-                Some(_) => v1::CredentialAction::End,
-                None => v1::CredentialAction::Unspecified,
-            };
-            let (name, credentials) = (name.clone(), credentials.into());
+            let (name, credentials) = (name.clone(), keep_or_end(credentials.as_deref()).into());
             let ask = |client: Client, idempotency_key| async move {
                 client
                     .revoke_api_key(v1::RevokeApiKeyRequest { idempotency_key, name, credentials })
@@ -96,6 +91,14 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             };
             CliContext::new(invocation)?.change(key, ask)
         }
+    }
+}
+
+pub(super) fn keep_or_end(flag: Option<&str>) -> v1::CredentialAction {
+    match flag {
+        Some("keep") => v1::CredentialAction::Keep,
+        Some(_) => v1::CredentialAction::End,
+        None => v1::CredentialAction::Unspecified,
     }
 }
 

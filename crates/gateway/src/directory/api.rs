@@ -6,15 +6,13 @@ use std::time::Duration;
 
 use access::ApiKey;
 use access::keyring::{Rate, Scope};
-use ledger::directory::{CUT_OFF_DELAY_MS, Name, Record};
+use ledger::directory::{Name, Record};
 use ledger::{Command, Feature, Sequence, TenantId, Time};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
     Intent, Refusal, TenantContext, ToIntent, account_name, invalid, named_account, read_alias,
-    scope,
 };
-use wire::limits::CREDENTIAL_LEASE_MS;
 use wire::proto::v1;
 use wire::proto::v1::directory_server::Directory;
 use wire::status;
@@ -147,7 +145,12 @@ impl DirectoryApi {
 
     /// Refuses the name of a key in this gateway's key file, because directory changes do not
     /// affect such a key.
-    fn check_key_name(&self, field: &'static str, name: &str, remedy: &str) -> Result<(), Status> {
+    pub(super) fn check_key_name(
+        &self,
+        field: &'static str,
+        name: &str,
+        remedy: &str,
+    ) -> Result<(), Status> {
         if self.api.access.keys.as_ref().is_some_and(|keys| keys.is_in_file(name)) {
             let cause = format!("{name:?} is a key in the gateway's key file; {remedy}");
             return Err(refused(Refusal::field(field, cause)));
@@ -167,65 +170,8 @@ impl DirectoryApi {
         (!is_same).then(|| Refusal::field("tenant.rate", why))
     }
 
-    /// Neither default is safe for the credentials of a key: a rotation must keep them, and a leak must end them.
-    async fn check_revocation(
-        &self,
-        grant: &Grant,
-        asked: &v1::RevokeApiKeyRequest,
-        deadline: runtime::Instant,
-    ) -> Result<(), Status> {
-        match asked.credentials() {
-            v1::CredentialAction::Keep => return Ok(()),
-            v1::CredentialAction::End => {
-                return self.api.reads.require(Feature::LeakedKeys, deadline).await;
-            }
-            v1::CredentialAction::Unspecified => self.api.follower.look(deadline).await?,
-        }
-        let (directory, name) = (self.api.follower.known(), &asked.name);
-        let Some(Record::ApiKey(key)) = directory.get(&Name::ApiKey(name.clone())) else {
-            return Ok(());
-        };
-        let can_issue =
-            matches!(scope(key.scopes), v1::ApiKeyScope::Tenant | v1::ApiKeyScope::Admin);
-        if !(can_issue && self.api.passwords.is_some() && directory.has(Feature::LeakedKeys)) {
-            return Ok(());
-        }
-        let why = format!(
-            "is missing, so {name:?} is still valid. It may have created sessions and merchant keys: choose `keep` for a rotation, or `end` if it has leaked"
-        );
-        self.refuse_unless_answered(grant, asked, Refusal::field("credentials", why), deadline)
-            .await
-    }
-
-    /// Waits until no gateway admits a credential that a leaked key has ended, and new ones are valid.
-    async fn await_cut_off(
-        &self,
-        is_replayed: bool,
-        deadline: runtime::Instant,
-    ) -> Result<(), Status> {
-        self.api.follower.look(deadline).await?;
-        let newest = self.api.follower.known().newest_cut_off().cloned();
-        if let Some(name) = newest {
-            self.api.await_shards(&name, deadline).await?;
-        }
-        // A caller with a short deadline gets its answer by a retry.
-        let wait_ms = if is_replayed { CREDENTIAL_LEASE_MS } else { CUT_OFF_DELAY_MS };
-        runtime::sleep(Duration::from_millis(wait_ms)).await;
-        Ok(())
-    }
-
-    /// The tenant of a leaked key, unless it is an operator's. A retry finds the key gone, and goes by the newest cut-off.
-    fn leaked_tenant(&self, before: &ledger::Directory, name: &str) -> Option<TenantId> {
-        if let Some(Record::ApiKey(key)) = before.get(&Name::ApiKey(name.to_owned())) {
-            return (scope(key.scopes) != v1::ApiKeyScope::Admin).then_some(key.tenant);
-        }
-        let directory = self.api.follower.known();
-        let Name::CredentialCutOff(whose) = directory.newest_cut_off()? else { return None };
-        *whose
-    }
-
     /// A key keeps the outcome that it has (A4).
-    async fn refuse_unless_answered(
+    pub(super) async fn refuse_unless_answered(
         &self,
         grant: &Grant,
         asked: &(impl ToIntent + Sync),
@@ -396,24 +342,7 @@ impl Directory for DirectoryApi {
         &self,
         call: Request<v1::RevokeApiKeyRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, deadline) = (self.operator(&call)?, deadline::of_call(call.metadata()));
-        self.check_revocation(&grant, call.get_ref(), deadline).await?;
-        let before = self.api.follower.known();
-        // A stored key of that name is revoked in any case, or it would become valid when the file's entry is deleted.
-        let revoked = self.change(&grant, &call).await;
-        if let Ok(posted) = &revoked
-            && call.get_ref().credentials() == v1::CredentialAction::End
-        {
-            self.await_cut_off(posted.get_ref().replayed, deadline).await?;
-            if let Some(tenant) = self.leaked_tenant(&before, &call.get_ref().name) {
-                self.api.cut_off_tenant_endpoint(&grant, tenant, deadline).await?;
-            }
-        }
-        if !revoked.as_ref().is_err_and(|why| why.code() != tonic::Code::NotFound) {
-            let remedy = "it stays valid until you delete its entry there, on every gateway";
-            self.check_key_name("name", &call.get_ref().name, remedy)?;
-        }
-        revoked
+        self.revoke_key(&self.operator(&call)?, &call).await.map(Response::new)
     }
 
     async fn put_alias(
@@ -516,7 +445,7 @@ impl Directory for DirectoryApi {
     }
 }
 
-fn caller<T>(grant: &Grant, call: &Request<T>) -> Caller {
+pub(super) fn caller<T>(grant: &Grant, call: &Request<T>) -> Caller {
     let operator = grant.operator_write(std::any::type_name::<T>());
     Caller { operator, ..Caller::from(deadline::of_call(call.metadata())) }
 }

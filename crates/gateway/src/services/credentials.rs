@@ -1,13 +1,13 @@
 //! The `Credentials` service: issuing and revoking customer sessions and merchant keys.
 
 use access::{Token, TokenKind};
-use ledger::{AccountId, Rejection, TenantId};
+use ledger::{AccountId, Feature, Rejection, TenantId};
 use products::customer::Body;
-use products::customer::access::CredentialKind;
+use products::customer::access::{CredentialId, CredentialKind};
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::credentials::{AccessChange, NewCredential, credential, wallet_route};
-use wire::convert::{Forbidden, Refusal, customer_of, named_account};
+use wire::convert::{Forbidden, Refusal, account_name, customer_of, named_account};
 use wire::proto::v1;
 use wire::proto::v1::credentials_server::Credentials;
 
@@ -83,6 +83,76 @@ impl Api {
             replayed: posted.replayed,
         }))
     }
+
+    /// Whether a merchant key is revoked because it has leaked. No default is safe if it may have set or read something.
+    async fn has_leaked(
+        &self,
+        grant: &Grant,
+        asked: &v1::RevokeCredentialRequest,
+        account: AccountId,
+        id: CredentialId,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        match asked.webhook() {
+            v1::CredentialAction::Keep => return Ok(false),
+            v1::CredentialAction::End => {
+                return self.reads.require(Feature::LeakedKeys, deadline).await.map(|()| true);
+            }
+            v1::CredentialAction::Unspecified => {}
+        }
+        let (record, now) = (
+            self.customer_record(grant.tenant, account, deadline).await?,
+            self.now(deadline).await?,
+        );
+        let Some(record) = record.filter(|it| it.credentials(now).any(|one| one.id == id)) else {
+            return Ok(false);
+        };
+        let name = account_name(account);
+        let has_endpoint = match self.reads.endpoint(grant.context(), &name, false, deadline).await
+        {
+            Ok(_) => true,
+            Err(status) if status.code() == Code::NotFound => false,
+            Err(status) => return Err(status),
+        };
+        if (has_endpoint || !record.profile().return_url.is_empty())
+            && self.reads.has(Feature::LeakedKeys, &[account.slot()], deadline).await?
+        {
+            let why = format!(
+                "is missing, so {id} is still valid. It may have set the merchant's webhook or return address: choose `keep` for a rotation, or `end` if it has leaked"
+            );
+            return Err(refused(Refusal::field("webhook", why)));
+        }
+        Ok(false)
+    }
+
+    /// Stops a merchant's endpoint, retires its keys and removes the return address. It does so once for each revocation.
+    async fn end_webhook(
+        &self,
+        grant: &Grant,
+        account: AccountId,
+        revoked: &v1::Posted,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let key = |step: &str| format!("{step} after {}", revoked.transfer);
+        let account = || account_name(account);
+        let stop = v1::StopEndpointRequest { idempotency_key: key("stop"), account: account() };
+        let rotate = v1::RotateEndpointSecretRequest {
+            idempotency_key: key("rotate"),
+            account: account(),
+            revoke_old_keys: true,
+        };
+        let forget = v1::SetPayeeRequest {
+            idempotency_key: key("forget"),
+            account: account(),
+            display_name: None,
+            return_url: Some(String::new()),
+        };
+        let forget = AccessChange::set_payee(&forget, grant.context()).map(|it| it.intent());
+        for intent in [grant.read(&stop), grant.read(&rotate), forget] {
+            self.writer.write(intent, deadline).await.or_ignore(Rejection::OrderNotFound)?;
+        }
+        Ok(())
+    }
 }
 
 /// A session cannot see or manage its account's merchant keys.
@@ -139,8 +209,15 @@ impl Credentials for Api {
         if !may_manage(&grant, id.kind()) {
             return Err(refused(Refusal::PermissionDenied(Forbidden::NotOwn("name"))));
         }
+        let (account, deadline) = (change.account, caller.deadline);
+        let has_leaked = id.kind() == CredentialKind::MerchantKey
+            && self.has_leaked(&grant, call.get_ref(), account, id, deadline).await?;
         let revoked = self.writer.write(Ok(grant.attribute(change.intent())), caller).await;
-        respond(revoked.or_missing(Rejection::CredentialNotFound))
+        let revoked = respond(revoked.or_missing(Rejection::CredentialNotFound))?;
+        if has_leaked {
+            self.end_webhook(&grant, account, revoked.get_ref(), deadline).await?;
+        }
+        Ok(revoked)
     }
 
     async fn list_credentials(

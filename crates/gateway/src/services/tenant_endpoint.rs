@@ -1,7 +1,7 @@
 //! Changes and reads the parts of a tenant's webhook endpoint. [`products::endpoint::tenant`] explains them.
 
 use futures::future::try_join_all;
-use ledger::{Feature, Order, Rejection, Slot, TenantId};
+use ledger::{Feature, Order, Rejection, Slot};
 use products::endpoint::tenant::{PartAction, part_id};
 use products::endpoint::{Action, Body, Clear};
 use runtime::Instant;
@@ -34,28 +34,6 @@ impl Api {
             deadline: caller.deadline,
             operator: caller.operator.clone(),
         }
-    }
-
-    /// Stops a tenant's endpoint and retires its keys, because the thief of an API key may have set the one and fetched the others.
-    /// It does so once for each cut-off.
-    pub(crate) async fn cut_off_tenant_endpoint(
-        &self,
-        operator: &Grant,
-        tenant: TenantId,
-        deadline: Instant,
-    ) -> Result<(), Status> {
-        let mut grant = operator.clone();
-        grant.tenant = tenant;
-        let cut_off = self.follower.known().credential_cut_off(tenant).0;
-        let endpoint = TenantEndpoint { api: self, grant: &grant, deadline, operator: None };
-        match endpoint.stop(&format!("leaked key {cut_off}: stop")).await {
-            Ok(_) => {}
-            Err(status) if status.code() == Code::NotFound => return Ok(()),
-            Err(status) => return Err(status),
-        }
-        let key = format!("leaked key {cut_off}: rotate");
-        let revoke = endpoint.intent(Slot::of(0), Some(&key), &Action::Revoke)?;
-        endpoint.change(revoke).await.map(drop)
     }
 }
 

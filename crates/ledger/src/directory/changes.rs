@@ -58,7 +58,7 @@ impl Ledger {
             return self.set_permission(name, *record == Record::Allowed);
         }
         if *record == Record::Leaked {
-            return self.revoke_leaked(name);
+            return self.revoke_leaked(request, name);
         }
         let is_known = self.directory.get(name);
         if is_known == Some(record) {
@@ -73,6 +73,7 @@ impl Ledger {
             return Err(Rejection::DirectoryFull);
         }
 
+        self.note_issuer(request, name, record)?;
         self.open_census(name, record);
         self.date_change(name, record);
         self.begin_envelope_move(name, record, self.now);
@@ -111,6 +112,7 @@ impl Ledger {
             | Name::EarlierTenant(_)
             | Name::ErasedAliases(_)
             | Name::CredentialCutOff(_)
+            | Name::KeyIssuer(_)
             | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),
@@ -130,6 +132,9 @@ impl Ledger {
             }
             Name::Biller(..) if !self.has(Feature::HouseholdBills) => {
                 Err(Rejection::InvalidCommand)
+            }
+            Name::RevokedKey(..) => {
+                self.has(Feature::LeakedKeys).then_some(()).ok_or(Rejection::InvalidCommand)
             }
             Name::KeptMethods(_) => {
                 self.has(Feature::EnabledMethods).then_some(()).ok_or(Rejection::InvalidCommand)
@@ -272,6 +277,9 @@ impl Ledger {
         self.begin_features(level_before);
         if let Name::LendingCap(tenant, currency) = *name {
             self.lending.release(LoanBook { tenant, currency }, 0, self.now);
+        }
+        if let Name::CredentialCutOff(whose) = *name {
+            self.cut_off_endpoints(whose);
         }
         self.note_level(record);
     }

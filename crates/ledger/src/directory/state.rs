@@ -29,6 +29,9 @@ pub const TABLES_AGE_MS_MAX: u64 = TABLE_NOTICE_MS;
 /// The meta group's heartbeat interval. It allows several heartbeats to be missed.
 pub const HEARTBEAT_EVERY_MS: u64 = 10 * 60 * 1_000;
 
+/// A new cluster writes its tenants' isolation, and then its level.
+const FIRST_LEVEL_VERSION: u64 = 2;
+
 /// The cluster's metadata: all of it in the meta group, and the relevant part in a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Directory {
@@ -157,6 +160,12 @@ impl Directory {
     #[must_use]
     pub fn level(&self) -> u32 {
         self.level.unwrap_or(LEVEL_FIRST)
+    }
+
+    /// Whether the cluster was created at its present level, and so has no older data. `false` if this copy cannot tell.
+    #[must_use]
+    pub fn has_its_first_level(&self) -> bool {
+        self.version_of(&Name::Level) == FIRST_LEVEL_VERSION
     }
 
     #[inline]

@@ -75,6 +75,10 @@ pub enum Name {
     /// The log time, in milliseconds, before which a tenant's sessions and merchant keys have ended. `None` stands for every tenant.
     /// No command writes it.
     CredentialCutOff(Option<TenantId>),
+    /// A revoked key of the gateways' key file, by its name and the start of its MAC.
+    RevokedKey(String, u64),
+    /// An API key that has created others. Its version is older than any of theirs. No command writes it.
+    KeyIssuer(String),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -101,7 +105,7 @@ pub enum Record {
     Date(ValueDate),
     /// The tombstone of an alias, with the account whose erasure removes it. No command carries it.
     DeletedAlias(AccountId),
-    /// Revokes an API key, and ends the credentials that it may have created. It is stored as [`Self::Gone`].
+    /// Revokes an API key, and ends what it may have created. It is never stored.
     Leaked,
 }
 
@@ -167,7 +171,7 @@ impl Name {
                     Self::Tenant(_) | Self::ApiKey(_) | Self::Alias(..) | Self::Table(..),
                     Record::Gone,
                 )
-                | (Self::ApiKey(_), Record::ApiKey(_) | Record::Leaked)
+                | (Self::ApiKey(_) | Self::RevokedKey(..), Record::ApiKey(_) | Record::Leaked)
                 | (Self::Alias(..), Record::Alias(_))
                 | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
                 | (Self::ProtectedByDefault(_) | Self::Setting(..), Record::Switch(_))
@@ -232,7 +236,11 @@ impl Name {
             }
             Self::TenantPair(low, high) => low < high,
             Self::Tenant(tenant) => *tenant != TenantId(0),
-            Self::ApiKey(name) | Self::Alias(_, name) | Self::Table(name, _) => is_name(name),
+            Self::ApiKey(name)
+            | Self::RevokedKey(name, _)
+            | Self::KeyIssuer(name)
+            | Self::Alias(_, name)
+            | Self::Table(name, _) => is_name(name),
         }
     }
 
@@ -258,6 +266,8 @@ impl Name {
             | Self::TenantPair(..) => true,
             Self::Tenant(_)
             | Self::ApiKey(_)
+            | Self::RevokedKey(..)
+            | Self::KeyIssuer(_)
             | Self::OverdraftCap(..)
             | Self::OverdraftUsed(..)
             | Self::EnvelopesMoved

@@ -14,7 +14,7 @@ use ledger::directory::{
     LEVEL_FIRST, Name, NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX,
     TABLE_NOTICE_MS, TenantRecord,
 };
-use ledger::feature::{LEVEL_4, LEVEL_5};
+use ledger::feature::{LEVEL_4, LEVEL_5, LEVEL_6};
 use ledger::privacy::{PrivacyMessage, Secret};
 use ledger::{
     AccountId, AccountKind, Answer, AuditEntry, Batch, Books, Command, Currency, Key, LEVEL_MAX,
@@ -319,6 +319,43 @@ fn a_leaked_key_cuts_off_the_credentials_of_all_that_it_could_act_for() {
     assert_eq!(leak(LEVEL_MAX, 7, 2), Ok([true, false]));
     assert_eq!(leak(LEVEL_MAX, 0, ApiKeyRecord::ADMIN), Ok([true, true]));
     assert_eq!(leak(LEVEL_5, 7, 2), Err(Rejection::InvalidCommand));
+}
+
+#[test]
+fn a_leaked_admin_key_takes_along_the_keys_that_it_may_have_created() {
+    let named = |name: &str| Name::ApiKey(name.to_owned());
+    let direct = |cluster: &mut Cluster, caller: &str, name: &str, record| {
+        let command = Command::Direct { books: AccountId::from_u128(0), name: named(name), record };
+        let mut request = Request { key: Key::from_u128(0), tenant: OPERATOR, command };
+        let by = ledger::Attribution { actor: format!("key:{caller}"), reason: String::new() };
+        request.attach(|it| it.attribution = Some(by));
+        cluster.ask(OPERATOR, request.command).outcome.map(drop)
+    };
+    let scopes = ApiKeyRecord::ADMIN;
+    let admin =
+        || Record::ApiKey(ApiKeyRecord { tenant: OPERATOR, scopes, mac: [1; 32], expires: None });
+    let made = [
+        ("root", "ops"),
+        ("root", "shop"),
+        ("ops", "child"),
+        ("child", "grandchild"),
+        ("root", "new"),
+    ];
+    let left = |level, leaked| {
+        let mut cluster = Cluster::created_at(level);
+        for (caller, name) in made {
+            direct(&mut cluster, caller, name, admin()).unwrap();
+        }
+        cluster.raise(LEVEL_6).unwrap();
+        direct(&mut cluster, "new", leaked, Record::Leaked).unwrap();
+        assert_eq!(direct(&mut cluster, leaked, "late", admin()), Err(Rejection::InvalidCommand));
+        let mut names = Vec::from(made.map(|(_, name)| name));
+        names.retain(|name| cluster.meta().ledger.directory().get(&named(name)).is_some());
+        names.join(" ")
+    };
+    assert_eq!(left(LEVEL_6, "ops"), "shop new");
+    assert_eq!(left(LEVEL_6, "shop"), "ops child grandchild new");
+    assert_eq!(left(LEVEL_5, "shop"), "new");
 }
 
 #[test]

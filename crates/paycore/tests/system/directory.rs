@@ -75,6 +75,8 @@ fn the_directory_survives_a_restart_of_every_process() {
     let shop = guarded.done("keys new --tenant 7 --scope tenant --name shop", &root);
     guarded.done("tenants put 7 --requests-per-second 1000 --burst 2000", &root);
     guarded.done("tenants put 7 --label shop", &root);
+    let (_, _, said) = guarded.run("tenants put 7 --requests-per-second 500", &root);
+    assert!(said.contains("would reset the tenant's burst of 2000"), "{said}");
     assert!(guarded.done("directory show", &root).contains("shop · 1000/s, burst 2000"));
     let open = "account open --currency CNY --opening 100.00 --tenant 7 -o json";
     let opened: Value = serde_json::from_str(&guarded.done(open, &root)).unwrap();
@@ -260,7 +262,7 @@ fn keys_are_listed_without_secrets() {
 }
 
 #[test]
-fn a_name_in_the_key_file_can_be_neither_created_nor_revoked() {
+fn a_name_in_the_key_file_cannot_be_created_and_its_key_can_be_revoked() {
     let guarded = Guarded::start(1);
     let root = &guarded.root;
     let refused = |words: &str| {
@@ -269,13 +271,19 @@ fn a_name_in_the_key_file_can_be_neither_created_nor_revoked() {
     };
     let new = "keys new --tenant 0 --scope admin --name";
     refused(&format!("{new} root"));
-    refused("keys revoke root");
+    assert!(guarded.run("keys revoke root", root).2.contains("still valid"));
 
     guarded.done(&format!("{new} both"), root);
     let in_file = guarded.done(&format!("{new} both --file keys.toml"), root);
     until("the file is read", || (guarded.run("keys list", &in_file).0 == 0).then_some(()));
-    refused("keys revoke both");
-    assert_eq!(guarded.done("keys list", root), "no keys", "the hidden key is revoked");
+    guarded.done("keys new --tenant 7 --scope tenant --name planted", &in_file);
+    guarded.done("keys revoke both --credentials end", root);
+    assert_eq!(guarded.run("keys list", &in_file).0, 77);
+    assert_eq!(
+        guarded.done("keys list", root),
+        "no keys",
+        "the hidden and the planted key are revoked"
+    );
 
     let limited =
         "keys new --tenant 7 --scope read --name slow --file keys.toml --requests-per-second 50";

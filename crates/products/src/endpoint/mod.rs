@@ -114,6 +114,8 @@ pub struct Body {
     failures: Vec<Option<DeliveryFailure>>,
     part: Option<tenant::Part>,
     backlog: Backlog,
+    /// When its keys are replaced because an API key has leaked. Until then the thief can read new ones too.
+    cut_off: Option<Time>,
 }
 
 /// A custom header that is sent with every delivery.

@@ -148,7 +148,7 @@ impl Body {
     /// next round of deliveries.
     fn step(&self, present: Present<'_>) -> Step {
         let is_on = self.state == State::On;
-        let step = Step::new(encode(self), is_on.then(|| self.deadline(present)));
+        let step = Step::new(encode(self), is_on.then(|| self.deadline(present)).or(self.cut_off));
         step.with(is_on.then_some(Effect::ExternalCall))
     }
 
@@ -196,6 +196,14 @@ impl Body {
         self.revise();
     }
 
+    /// Retires the keys if the cut-off has come. Each part of a tenant's endpoint does so itself, so it is no revision.
+    fn past_cut_off(mut self, now: Time) -> Self {
+        if self.cut_off.take_if(|at| *at <= now).is_some() {
+            (self.secret, self.old_until) = (self.secret.wrapping_add(1), Time(0));
+        }
+        self
+    }
+
     /// Replaces all settings.
     pub(super) fn set(
         &mut self,
@@ -227,10 +235,19 @@ impl Product for Endpoints {
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-                ask(Body::of(order), action, order, present)
+                ask(Body::of(order).past_cut_off(now), action, order, present)
+            }
+            Trigger::Received { from, .. } if from == order.id => {
+                let cut_off = Some(present.directory.credential_cut_off(order.tenant));
+                let stopped = Body { state: State::Off, cut_off, ..Body::of(order) };
+                Ok(stopped.past_cut_off(now).step(present))
             }
             Trigger::Due if present.has(Feature::WebhookBacklog) => {
-                Ok(Step::wait(Body::of(order).deadline(present)).with(Effect::ExternalCall))
+                let body = Body::of(order);
+                if body.cut_off.is_some() {
+                    return Ok(body.past_cut_off(now).step(present));
+                }
+                Ok(Step::wait(body.deadline(present)).with(Effect::ExternalCall))
             }
             // This is the rule as released. It can sleep past the next retry.
             Trigger::Due => {
@@ -268,6 +285,12 @@ fn check(url: &str, header: Option<&Header>) -> Result<(), Rejection> {
     if is_one && fits { Ok(()) } else { Err(Rejection::InvalidCommand) }
 }
 
+/// Gateways may still accept a leaked API key, so no endpoint starts before its tenant's cut-off.
+fn check_cut_off(order: &Order, present: Present<'_>) -> Result<(), Rejection> {
+    let until = present.directory.credential_cut_off(order.tenant);
+    if present.now < until { Err(Rejection::RotationInProgress { until }) } else { Ok(()) }
+}
+
 fn make(
     terms: &[u8],
     begins: &[u8; 32],
@@ -279,6 +302,7 @@ fn make(
     let index = begins.first_chunk().map_or(0, |index| u64::from_be_bytes(*index));
     let after = EventPlace { index, number: u32::MAX };
     check(&url, header.as_ref())?;
+    check_cut_off(order, present)?;
     let is_part = account == AccountId::all_of(order.tenant);
     if !is_part && (AccountKind::reserves(account) || OrderId::of_payee(account).is_some()) {
         return Err(Rejection::AccountNotFound);
@@ -299,6 +323,7 @@ fn make(
         failures: Vec::new(),
         part: None,
         backlog: Backlog::default(),
+        cut_off: None,
     };
     if is_part {
         body.become_part(present.now);
@@ -356,6 +381,9 @@ fn ask(
             let restarts = body.state == State::On && number != body.round;
             return Ok(Step::unchanged(order).with(restarts.then_some(Effect::ExternalCall)));
         }
+    }
+    if body.state == State::On {
+        check_cut_off(order, present)?;
     }
     // New settings and replays end the rounds of both lanes.
     if body.round != round_before && present.has(Feature::WebhookBacklog) {

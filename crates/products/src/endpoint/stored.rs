@@ -9,6 +9,7 @@ layout! {
     then Version2 { header, paused_until, failures }
     then { part }
     then { backlog }
+    numbered { 1: cut_off }
 }
 
 layout! {

@@ -111,10 +111,16 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::LendingUsed(..)
         | Name::ErasedAliases(_)
         | Name::CredentialCutOff(_)
+        | Name::KeyIssuer(_)
         | Name::EnvelopesMoved
         | Name::EarlierTenant(_) => return None,
         Name::ApiKey(name) => {
             let (tenant, detail) = api_key(record);
+            (tenant, AuditAction::ApiKey.on(format!("keys/{name}"), detail))
+        }
+        Name::RevokedKey(name, _) => {
+            let (tenant, detail) =
+                api_key(if *record == Record::Leaked { record } else { &Record::Gone });
             (tenant, AuditAction::ApiKey.on(format!("keys/{name}"), detail))
         }
         Name::Table(name, from) => {
@@ -182,7 +188,10 @@ fn fee_rate(record: &Record) -> String {
 
 fn api_key(record: &Record) -> (TenantId, String) {
     if *record == Record::Leaked {
-        return (CLUSTER, "revoked, and ended sessions and merchant keys".to_owned());
+        return (
+            CLUSTER,
+            "revoked, and ended the credentials and webhooks in its reach".to_owned(),
+        );
     }
     let Record::ApiKey(key) = record else { return (CLUSTER, "revoked".to_owned()) };
     // One bit for each scope; the widest has the highest.

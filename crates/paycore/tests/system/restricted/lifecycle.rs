@@ -95,10 +95,16 @@ fn a_revoked_api_key_keeps_or_ends_credentials_as_told(site: &Site, mut script: 
         script.step(&format!("${name} = as $issuer $shop/merchant-keys {{}}")).unwrap();
     }
     let mut step = |step: &str| script.step(step).unwrap();
+    let endpoints = ["endpoint", "$shop/endpoint"];
+    for (number, endpoint) in endpoints.iter().enumerate() {
+        step(&format!(r#"as $issuer {endpoint}:set {{"url": "http://127.0.0.1:9/"}}"#));
+        step(&format!("$stolen_{number}/sealing_keys/0 = as $issuer {endpoint}/secret"));
+    }
     let (code, _, said) = operate("keys revoke rotated");
     assert!(code == 2 && said.contains("still valid"), "{code}: {said}");
     assert_eq!(operate("keys revoke rotated --credentials keep").0, 0);
     step("as $rotated $shop");
+    step(r#"$shop/endpoint /state "on""#);
     (3..16).for_each(|_| step("as $issuer $shop/merchant-keys {}"));
     step("as $leaked $shop");
 
@@ -108,6 +114,12 @@ fn a_revoked_api_key_keeps_or_ends_credentials_as_told(site: &Site, mut script: 
     step("$shop/credentials !> cred_");
     step("$merchant = $shop/merchant-keys {}");
     step("as $merchant $shop");
+    for (number, endpoint) in endpoints.iter().enumerate() {
+        step(&format!(r#"{endpoint} /state "off""#));
+        step(&format!("{endpoint}/secret !> $stolen_{number}"));
+        step(&format!(r#"{endpoint}:set {{"url": "http://127.0.0.1:9/new"}}"#));
+        step(&format!(r#"{endpoint} /state "on""#));
+    }
 }
 
 fn an_account_has_16_of_each_kind(mut script: Script) {
