@@ -338,6 +338,10 @@ features! {
         LeakedKeys,
         /// A retry puts an erased wallet's text into the nodes' log again, and no purge follows.
         PurgedRetries,
+        /// An erased wallet's webhook endpoint keeps its URL and its header.
+        ErasedEndpoints,
+        /// A payment's text does not name its other parties, so some of its lines show it after one of them is erased.
+        ErasedParties,
         /// A payment card's number in a memo or in metadata is stored whole.
         MaskedCardNumbers,
         /// A wallet's owner is stored as a hash without a key, which can confirm a guess after an erasure.

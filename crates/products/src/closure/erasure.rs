@@ -3,9 +3,9 @@
 use ledger::{Authority, Blocker, Blockers, Closing, Effect, Rejection, Step};
 
 use super::order::Closure;
-use crate::customer;
 use crate::event::EventKind;
-use crate::model::ids::record_id;
+use crate::model::ids::{endpoint_of, record_id};
+use crate::{customer, endpoint};
 
 impl Closure<'_> {
     /// A repeat erases again. Nothing blocks it, and it has no event.
@@ -20,7 +20,13 @@ impl Closure<'_> {
         }
         let record = self.present.open_order(record_id(self.order.tenant, account));
         let effects = record.map(|it| customer::Body::erase(it, self.present)).unwrap_or_default();
+        let told = endpoint::tell_of_erasure(
+            endpoint_of(self.order.tenant, account),
+            is_first,
+            self.present,
+        );
         Ok(Step { effects, ..self.body.closed() }
+            .with(told)
             .with(Effect::Closing(account, Closing::Erase))
             .report(EventKind::AccountErased.to(account).filter(|_| is_first)))
     }

@@ -22,11 +22,12 @@ use ledger::{AccountId, EventFilter, EventId, EventPlace, Order, Time, codec};
 
 use self::backlog::Backlog;
 
+pub use crate::model::ids::endpoint_of;
 pub use backlog::{GivenUp, Load, RetryPage, RetryQueue};
 pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Recorded, Round};
 pub use lane::{Lane, Task, Wanted};
-pub(crate) use order::Endpoints;
 pub use order::{Action, Clear, NewEndpoint, Terms, begins_after};
+pub(crate) use order::{Endpoints, tell_of_erasure};
 pub use types::{TYPES_MAX, Types};
 
 pub const URL_BYTES_MAX: usize = 512;
@@ -116,6 +117,8 @@ pub struct Body {
     backlog: Backlog,
     /// When its keys are replaced because an API key has leaked. Until then the thief can read new ones too.
     cut_off: Option<Time>,
+    /// The log index of its account's erasure. Once the events up to there are delivered, the URL and the header are deleted.
+    erased_in: Option<u64>,
 }
 
 /// A custom header that is sent with every delivery.

@@ -137,6 +137,16 @@ impl Action {
     }
 }
 
+/// Tells an account's endpoint, if there is one, that the account is erased. Only the first erasure has an event to wait for.
+pub(crate) fn tell_of_erasure(
+    endpoint: OrderId,
+    is_first: bool,
+    present: Present<'_>,
+) -> Option<Effect> {
+    let index = if is_first { present.transfer().index } else { 0 };
+    present.has(Feature::ErasedEndpoints).then(|| Effect::Tell(endpoint, encode(&index)))
+}
+
 fn encode(content: &impl Encode) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(256);
     codec::put_hot(content, &mut bytes);
@@ -146,9 +156,13 @@ fn encode(content: &impl Encode) -> Vec<u8> {
 impl Body {
     /// Stores the body and sets the timer. If the endpoint is enabled, the step also starts the
     /// next round of deliveries.
-    fn step(&self, present: Present<'_>) -> Step {
+    fn step(mut self, present: Present<'_>) -> Step {
+        let is_sent = |index| self.after.index >= index && self.retry_count() == 0;
+        if self.erased_in.is_some_and(|index| self.state != State::On || is_sent(index)) {
+            (self.url, self.header, self.state) = (String::new(), None, State::Off);
+        }
         let is_on = self.state == State::On;
-        let step = Step::new(encode(self), is_on.then(|| self.deadline(present)).or(self.cut_off));
+        let step = Step::new(encode(&self), is_on.then(|| self.deadline(present)).or(self.cut_off));
         step.with(is_on.then_some(Effect::ExternalCall))
     }
 
@@ -211,6 +225,9 @@ impl Body {
         without_postings: bool,
         header: Option<Header>,
     ) -> Result<(), Rejection> {
+        if self.erased_in.is_some() {
+            return Err(Rejection::AccountErased);
+        }
         check(&url, header.as_ref())?;
         (self.without_postings, self.header, self.paused_until) = (without_postings, header, None);
         (self.url, self.state) = (url, State::On);
@@ -254,6 +271,11 @@ impl Product for Endpoints {
                 let is_late = Body::of(order).late.iter().any(|late| late.next <= now);
                 let due = now.plus_ms(if is_late { LOST_MS } else { LOOK_MS });
                 Ok(Step::wait(due).with(Effect::ExternalCall))
+            }
+            Trigger::Told(index) if present.has(Feature::ErasedEndpoints) => {
+                let index = codec::get_hot(index).map_err(|_| Rejection::InvalidCommand)?;
+                let body = Body::of(order).past_cut_off(now);
+                Ok(Body { erased_in: body.erased_in.or(Some(index)), ..body }.step(present))
             }
             Trigger::Told(_)
             | Trigger::Received { .. }
@@ -324,6 +346,7 @@ fn make(
         part: None,
         backlog: Backlog::default(),
         cut_off: None,
+        erased_in: None,
     };
     if is_part {
         body.become_part(present.now);

@@ -9,7 +9,7 @@ layout! {
     then Version2 { header, paused_until, failures }
     then { part }
     then { backlog }
-    numbered { 1: cut_off }
+    numbered { 1: cut_off, 2: erased_in }
 }
 
 layout! {

@@ -40,13 +40,23 @@ pub(crate) fn digest(content: &impl Encode) -> u128 {
 /// The id of an account's customer record. It is in the account's slot.
 #[must_use]
 pub fn record_id(tenant: TenantId, account: AccountId) -> OrderId {
+    of_account(AccountKind::Customer, b"paycore/cust", tenant, account)
+}
+
+/// The id of an account's webhook endpoint. It is in the account's slot.
+#[must_use]
+pub fn endpoint_of(tenant: TenantId, account: AccountId) -> OrderId {
+    of_account(AccountKind::Endpoint, b"paycore/endp", tenant, account)
+}
+
+fn of_account(kind: AccountKind, purpose: &[u8], tenant: TenantId, account: AccountId) -> OrderId {
     let digest = Sha256::new()
-        .chain_update(b"paycore/cust")
+        .chain_update(purpose)
         .chain_update(tenant.0.to_be_bytes())
         .chain_update(account.to_u128().to_be_bytes())
         .finalize();
     let bits = digest.iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
-    OrderId::new(AccountKind::Customer, bits, account.slot())
+    OrderId::new(kind, bits, account.slot())
 }
 
 /// A wallet and its tenant, from which the ids of its orders are derived.

@@ -132,8 +132,7 @@ pub fn customer_of(tenant: TenantId, account: AccountId) -> OrderId {
 /// The id of an account's webhook endpoint, in the account's slot.
 #[must_use]
 pub fn endpoint_of(tenant: TenantId, account: AccountId) -> OrderId {
-    let hash = hash(b"paycore/endp", tenant, &account.to_u128().to_be_bytes());
-    OrderId::new(AccountKind::Endpoint, hash, account.slot())
+    products::endpoint::endpoint_of(tenant, account)
 }
 
 /// The order that holds a tenant's bookmark. It can be on any shard.

@@ -1,19 +1,20 @@
 //! The keys that protect text, and what is left of them after an erasure.
 
-use ledger::feature::LEVEL_4;
+use ledger::feature::{LEVEL_4, LEVEL_6};
 use ledger::privacy::{PrivacyMessage, Secret};
 use ledger::{
     AccountId, Annotated, AuditEntry, ColdName, ColdValue, Command, Key, Message, Rejection,
     TenantId, codec,
 };
 use products::closure::{Action, Terms, Wallet};
+use products::endpoint::{self, Body, DeliveryResult, Header, Lane};
 
 use super::{CNY, cluster, minor, note, pay, run, with};
 use crate::cluster::{Cluster, person};
 use crate::world::{World, request};
 
-fn seeded(entropy: u8) -> Cluster {
-    let mut cluster = cluster(LEVEL_4);
+fn seeded(level: u32, entropy: u8) -> Cluster {
+    let mut cluster = cluster(level);
     for world in &mut cluster.shards {
         assert!(world.ledger.needs_entropy());
         world.apply(vec![AuditEntry::Entropy(Secret([entropy; 16])).request(Key::from_u128(1))]);
@@ -44,7 +45,7 @@ fn stores(world: &World, wanted: &[u8]) -> bool {
 
 #[test]
 fn an_erasure_destroys_the_key_and_its_seed_on_every_shard() {
-    let mut cluster = seeded(7);
+    let mut cluster = seeded(LEVEL_4, 7);
     let key = cluster.ask(with(&note("March rent", "4B"), pay(person(1), 1_000)));
     let copy = cluster.shards[0].ledger.outbox(1, 0).next().unwrap().message;
     let Message::Privacy(message) = &copy else { panic!("{copy:?}") };
@@ -80,10 +81,36 @@ fn an_erasure_destroys_the_key_and_its_seed_on_every_shard() {
 }
 
 #[test]
+fn an_endpoint_forgets_its_url_and_header_once_it_has_delivered_the_erasure() {
+    let (mut cluster, account) = (seeded(LEVEL_6, 7), person(0));
+    let (order, url) = (endpoint::endpoint_of(TenantId(0), account), "https://lin.example/");
+    let header = Header { name: "Authorization".to_owned(), encrypted_value: vec![7; 40] };
+    let filter = ledger::EventFilter::All;
+    let terms = endpoint::Terms { account, url: url.to_owned() }.encode_with(filter, Some(&header));
+    run(&mut cluster, Command::Make { order, currency: CNY, terms, seed: [0; 32] }).unwrap();
+    run(&mut cluster, pay(person(1), 1_000)).unwrap();
+    erase(&mut cluster, account);
+
+    let body = |cluster: &Cluster| Body::of(cluster.shards[0].ledger.order(&order).unwrap());
+    let events = cluster.shards[0].events(account, ledger::EventPlace::default());
+    let [.., before, erased] = &events[..] else { panic!("{events:?}") };
+    for ((place, event), status) in [(before, 200), (erased, 500), (erased, 200)] {
+        assert_eq!(body(&cluster).url, url);
+        let event = ledger::EventId { shard: 0, place: *place, at: event.at };
+        let result = DeliveryResult { event, status: Ok(status) };
+        let action = body(&cluster).report(Lane::Main, vec![result], 0).encode();
+        run(&mut cluster, Command::Act { order, action }).unwrap();
+    }
+    assert!(body(&cluster).url.is_empty() && body(&cluster).header().is_none());
+    let action = endpoint::Action::Set(url.to_owned()).encode();
+    assert_eq!(run(&mut cluster, Command::Act { order, action }), Err(Rejection::AccountErased));
+}
+
+#[test]
 fn a_fingerprint_depends_on_the_key_and_a_retry_replays_for_ever() {
     let rent = |memo| with(&note(memo, "4B"), pay(person(1), 1_000));
     let fingerprints = [1, 2].map(|entropy| {
-        let mut cluster = seeded(entropy);
+        let mut cluster = seeded(LEVEL_4, entropy);
         let first = run(&mut cluster, rent("March"));
         let sent = request(cluster.asked, rent("March"));
         let changed = request(cluster.asked, rent("April"));
