@@ -12,7 +12,6 @@ pub(crate) mod text;
 mod trial_balance;
 mod value_dates;
 
-use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -23,7 +22,7 @@ use ledger::{
     EventId, EventPlace, Hold, HoldId, Ledger, LimitedAccount, Order, OrderId, ScopedKey, TenantId,
     Time, codec,
 };
-use wire::convert::{Annotations, EventPage, Page, batch_page_size, put_day};
+use wire::convert::{EventPage, Page, batch_page_size, put_day};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
@@ -38,6 +37,7 @@ use wire::{Failure, Reply};
 pub use self::batch::answer_any;
 pub(crate) use self::event_dates::event_dates;
 pub(crate) use self::lists::tenant_events;
+use self::text::Mentioned;
 use crate::gateway_level;
 
 /// Answers a read from this node's replica. `leader` is the leader that the node knows of.
@@ -120,9 +120,8 @@ async fn read(
         Question::Clock(question) => Some(clock(replica, question)?),
         Question::Statements(question) => Some(statements(replica, &question).await?),
     };
-    let Mentioned(tenant, objects) =
-        if answer.is_some() { mentioned } else { Mentioned::default() };
-    let annotations = replica.annotations(tenant, objects).await.map_err(failure)?;
+    let mentioned = if answer.is_some() { mentioned } else { Mentioned::default() };
+    let annotations = mentioned.read(replica).await.map_err(failure)?;
     Ok(ReadReply {
         index,
         time_ms: time.0,
@@ -130,13 +129,9 @@ async fn read(
         level,
         is_behind: replica.group().is_behind(),
         answer,
-        annotations: Annotations(annotations).encode(),
+        annotations: annotations.encode(),
     })
 }
-
-/// The objects whose annotations go with an answer, and the tenant that reads them.
-#[derive(Default)]
-struct Mentioned(TenantId, BTreeSet<Annotated>);
 
 impl Mentioned {
     /// The object that a question names. Statements and events add theirs when they have been read.
@@ -151,7 +146,7 @@ impl Mentioned {
         } else {
             return Ok(Self::default());
         };
-        Ok(Self(TenantId(tenant), object.into_iter().collect()))
+        Ok(Self::object(TenantId(tenant), object))
     }
 }
 
@@ -377,8 +372,8 @@ async fn events(
         replica.events_since(id, seen, which).await
     };
     let mut events = events.map_err(failure)?;
-    let objects = text::of_events(replica, events.iter_mut().map(|(_, event)| (id, event)));
-    *mentioned = Mentioned(account.tenant, objects);
+    let shown: Vec<_> = events.iter_mut().map(|(_, event)| (id, event)).collect();
+    *mentioned = Mentioned::by_events(replica, account.tenant, shown).await.map_err(failure)?;
     let placed: Vec<_> = events.iter().map(|(place, event)| (id, *place, event)).collect();
     let dates = event_dates(replica, &placed).await.map_err(failure)?;
     let value_dates = events.iter().map(|(place, _)| put_day(dates.get(place).copied())).collect();

@@ -46,9 +46,7 @@ impl Replica {
         let stored =
             found.filter_map(|(object, mut children)| Some((object, children.pop()?.value)));
         let stored: Vec<_> = stored.collect();
-        let hidden = self.hidden_objects(&stored).await?;
-        let shown = stored.into_iter().filter(|(object, _)| !hidden.contains(object));
-        Ok(self.read_annotations(tenant, shown))
+        self.read_annotations(tenant, stored).await
     }
 
     /// A filter that rules out most transfers without an annotation, and reads no disk.
@@ -60,15 +58,20 @@ impl Replica {
         }
     }
 
-    fn read_annotations(
+    async fn read_annotations(
         &self,
         tenant: TenantId,
-        stored: impl IntoIterator<Item = (Annotated, Arc<[u8]>)>,
-    ) -> BTreeMap<Annotated, Annotation> {
+        stored: Vec<(Annotated, Arc<[u8]>)>,
+    ) -> Result<BTreeMap<Annotated, Annotation>, ReadError> {
+        let hidden = self.hidden_objects(&stored).await?;
         let read = stored.into_iter().filter_map(|(object, value)| {
-            Some((object, self.with_ledger(|it| it.read_annotation(&value))?.seen_by(tenant)))
+            let mut annotation = self.with_ledger(|it| it.read_annotation(&value))?.seen_by(tenant);
+            if hidden.contains(&object) {
+                annotation.erase();
+            }
+            Some((object, annotation))
         });
-        read.collect()
+        Ok(read.collect())
     }
 
     /// Whether the parent may have a child record. Reads no disk. `false` is certain.

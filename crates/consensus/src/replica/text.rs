@@ -1,11 +1,11 @@
-//! Reads of personal text. Encrypted text names its wallet. For text that was stored in plain, the
-//! wallet must be looked up, which only a shard that has seen an erasure does.
+//! Reads of personal text. Encrypted text names its wallet, and a payment's its other parties. For older text, and for the payer of
+//! a charge, the wallets must be looked up, which only a shard that has seen an erasure does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ledger::{
-    AccountId, AccountKind, Annotated, Child, ChildScan, ColdName, ColdValue, HoldId, Ledger,
+    AccountId, AccountKind, Annotated, Child, ChildScan, ColdName, ColdValue, Hold, HoldId, Ledger,
     OrderId, StoredAnnotation, TransferId,
 };
 
@@ -27,19 +27,25 @@ impl Replica {
             for (scan, found) in scans.iter().zip(&results) {
                 let Some(first) = found.first() else { continue };
                 orders.extend(self.with_ledger(|ledger| ledger.order_with_text(scan.parent)));
-                transfers
-                    .extend(Annotated::transfer_of(scan.parent).filter(|_| is_plain(&first.value)));
+                if !StoredAnnotation::names_parties(&first.value) {
+                    transfers.extend(Annotated::transfer_of(scan.parent));
+                }
             }
         }
         let (orders, transfers) =
-            (self.erased_orders(&orders).await?, self.erased_transfers(&transfers).await?);
+            (self.erased_orders(orders).await?, self.erased_transfers(&transfers).await?);
         for (&ChildScan { parent, .. }, found) in scans.iter().zip(&mut results) {
             self.with_ledger(|ledger| {
                 if let Some(transfer) = Annotated::transfer_of(parent) {
                     found.retain_mut(|child| {
-                        let read = ledger.read_annotation(&child.value);
-                        let shown = read.filter(|_| !transfers.contains(&transfer));
-                        shown.map(|it| child.value = it.bytes().into()).is_some()
+                        let Some(mut read) = ledger.read_annotation(&child.value) else {
+                            return false;
+                        };
+                        if transfers.contains(&transfer) {
+                            read.annotation.erase();
+                        }
+                        child.value = read.bytes().into();
+                        true
                     });
                 } else if let Some(order) = ledger.order_with_text(parent) {
                     let wallet = orders.get(&order).copied();
@@ -52,59 +58,97 @@ impl Replica {
         Ok(results)
     }
 
-    /// The accounts, holds and envelopes of erased wallets whose annotations are stored in plain.
+    /// The objects whose text is about an erased wallet, although its stored form does not say so.
     pub(super) async fn hidden_objects(
         &self,
         stored: &[(Annotated, Arc<[u8]>)],
     ) -> Result<BTreeSet<Annotated>, ReadError> {
-        let (mut hidden, mut envelopes) = (BTreeSet::new(), Vec::new());
+        let (mut hidden, mut orders, mut transfers) = (BTreeSet::new(), Vec::new(), Vec::new());
         if !self.has_erasures() {
             return Ok(hidden);
         }
         for (object, value) in stored {
-            let wallet = match *object {
-                _ if !is_plain(value) => None,
-                Annotated::Account(id) | Annotated::Opening(id) => Some(id),
-                Annotated::Hold(id) => self.payer_of(id).await?,
-                Annotated::Order(id) => {
-                    envelopes.extend((id.kind() == Some(AccountKind::Envelope)).then_some(id));
-                    None
+            let is_hidden = match *object {
+                _ if StoredAnnotation::names_parties(value) => false,
+                Annotated::Account(id) | Annotated::Opening(id) => self.is_erased(id),
+                Annotated::Hold(id) => self
+                    .hold_of(id)
+                    .await?
+                    .is_some_and(|it| self.is_erased(it.debit) || self.is_erased(it.credit)),
+                Annotated::Order(id) if is_charge(id) => {
+                    orders.push(id);
+                    false
                 }
-                // The caller has its posting or its event.
-                Annotated::Transfer(_) => None,
+                // The copy of a plain greeting does not say whose it is.
+                Annotated::Order(id) if has_plain_text(value) => {
+                    orders.push(id);
+                    !self.has_order(id)
+                }
+                Annotated::Transfer(id) if has_plain_text(value) => {
+                    transfers.push(id);
+                    false
+                }
+                Annotated::Order(_) | Annotated::Transfer(_) => false,
             };
-            hidden.extend(wallet.filter(|it| self.is_erased(*it)).map(|_| *object));
+            hidden.extend(is_hidden.then_some(*object));
         }
-        hidden.extend(self.erased_orders(&envelopes).await?.into_keys().map(Annotated::Order));
+        hidden.extend(self.erased_orders(orders).await?.into_keys().map(Annotated::Order));
+        hidden
+            .extend(self.erased_transfers(&transfers).await?.into_iter().map(Annotated::Transfer));
         Ok(hidden)
     }
 
-    async fn payer_of(&self, id: HoldId) -> Result<Option<AccountId>, ReadError> {
+    async fn hold_of(&self, id: HoldId) -> Result<Option<Hold>, ReadError> {
         if let Some(hold) = self.with_ledger(|ledger| ledger.hold(&id)) {
-            return Ok(Some(hold.debit));
+            return Ok(Some(hold));
         }
         let found = self.look_up(vec![ColdName::Hold(id)]).await?.pop();
-        Ok(if let Some((_, ColdValue::Hold(hold))) = found { Some(hold.debit) } else { None })
+        Ok(if let Some((_, ColdValue::Hold(hold))) = found { Some(hold) } else { None })
     }
 
-    async fn erased_orders(
+    /// Those of this shard's orders whose customer is erased, each with that wallet.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn erased_orders(
         &self,
-        ids: &[OrderId],
+        mut ids: Vec<OrderId>,
     ) -> Result<BTreeMap<OrderId, AccountId>, ReadError> {
-        let orders = self.stored_orders(ids).await?.into_iter().flatten();
+        if ids.is_empty() || !self.has_erasures() {
+            return Ok(BTreeMap::new());
+        }
+        ids.retain(|id| self.has_order(*id));
+        let orders = self.stored_orders(&ids).await?.into_iter().flatten();
         Ok(self.with_ledger(|ledger| {
             orders.filter_map(|order| Some((order.id, ledger.erased_person(&order)?))).collect()
         }))
     }
 
+    /// Those of this shard's transfers that have an erased party, or belong to a charge that has.
     async fn erased_transfers(
         &self,
         ids: &[TransferId],
     ) -> Result<BTreeSet<TransferId>, ReadError> {
         let mut journals = self.journals_named(ids).await?;
-        journals
-            .retain(|_, it| it.legs.first().is_some_and(|leg| self.is_erased(leg.debit.account)));
+        let legs = journals.values().flat_map(|it| &it.legs);
+        let orders = legs.filter_map(|leg| OrderId::of_payee(leg.counterparty?));
+        let charges: Vec<_> = orders.filter(|id| is_charge(*id)).collect();
+        let charges = self.erased_orders(charges).await?;
+        let is_erased = |party: AccountId| match OrderId::of_payee(party) {
+            Some(order) => charges.contains_key(&order),
+            None => self.is_erased(party),
+        };
+        journals.retain(|_, journal| {
+            let mut parties = journal.legs.iter().flat_map(|leg| {
+                [leg.debit.account, leg.credit.account].into_iter().chain(leg.counterparty)
+            });
+            parties.any(is_erased)
+        });
         Ok(journals.into_keys().collect())
+    }
+
+    fn has_order(&self, id: OrderId) -> bool {
+        self.with_ledger(|ledger| ledger.books().shards.shard(id.payee().slot())) == self.shard()
     }
 
     fn has_erasures(&self) -> bool {
@@ -116,6 +160,11 @@ impl Replica {
     }
 }
 
-fn is_plain(annotation: &[u8]) -> bool {
-    StoredAnnotation::encrypted(annotation).is_none()
+fn is_charge(id: OrderId) -> bool {
+    id.kind() == Some(AccountKind::Charge)
+}
+
+fn has_plain_text(value: &[u8]) -> bool {
+    StoredAnnotation::encrypted(value).is_none()
+        && StoredAnnotation::read(value).is_some_and(|it| it.annotation.has_personal_text())
 }

@@ -114,7 +114,10 @@ impl Ledger {
         let Some((references, ciphertext)) = StoredAnnotation::encrypted(value) else {
             return StoredAnnotation::read(value).map(untagged);
         };
-        let Some(plain) = self.keys.decrypt(ciphertext) else { return Some(untagged(references)) };
+        let is_shown = !StoredAnnotation::parties(value).any(|it| self.keys.is_erased(it));
+        let Some(plain) = is_shown.then(|| self.keys.decrypt(ciphertext)).flatten() else {
+            return Some(untagged(references));
+        };
         let (personal, length): (Annotation, _) = codec::take_cold(&plain).ok()?;
         let tags = plain.get(length..)?.as_chunks().0.iter().copied().map(PairTag).collect();
         let annotation = personal.with_references(references.annotation);
@@ -134,7 +137,7 @@ impl Ledger {
         match self.output.author.cipher {
             _ if !self.has(Feature::KeyedMetadata) => {}
             Cipher::Plain => {}
-            Cipher::Erased => annotation = annotation.split_references().0,
+            Cipher::Erased => annotation.erase(),
             Cipher::Key(_) => {
                 let sent = request.command.attachments().and_then(|it| it.pair_tags.as_ref());
                 let whole = sent.filter(|tags| tags.len() == annotation.personal_pairs().count());
@@ -218,7 +221,8 @@ impl Ledger {
             let new = self.indexed(request, annotation);
             // A hold's posts are indexed too, and their requests do not know its pairs.
             let kept: &[_] = if matches!(command, Command::Hold { .. }) { &new.tags } else { &[] };
-            (new.stored.protected(&self.output.author, kept), new)
+            let parties = self.other_parties(command, fetched);
+            (new.stored.protected(&self.output.author, kept, &parties), new)
         } else {
             let object = self.possible_source(command)?;
             let value = self.source_value(object, fetched).map(<[u8]>::to_vec);
@@ -334,7 +338,7 @@ impl Ledger {
         });
         let annotation = request.command.annotation().unwrap_or_default();
         let new = self.indexed(request, annotation.with_memo_of(&old.annotation));
-        let value = new.stored.protected(&self.output.author, &[]);
+        let value = new.stored.protected(&self.output.author, &[], &[]);
         self.store_annotation(object, &value);
         // The update's event shows this version, whatever comes later.
         self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &value);

@@ -21,6 +21,7 @@ use crate::model::id::{OrderId, TenantId, TransferId};
 use crate::privacy::{Author, Cipher};
 use crate::protocol::batch::PairTag;
 use crate::protocol::child::{Family, Parent};
+use crate::protocol::message::privacy::Person;
 use crate::protocol::message::{Annotated, StoredAnnotation};
 
 const OF_TRANSFER: Family = Family(30);
@@ -32,6 +33,9 @@ const SPANS: Family = Family(34);
 
 /// Begins an encrypted annotation. No tenant's number is encoded so.
 const ENCRYPTED: &[u8] = &[0xff];
+
+/// Begins the list of a payment's other parties, which can precede [`ENCRYPTED`]. No tenant's number is encoded so either.
+const PARTIES: u8 = 0xfe;
 
 /// An empty memo and no pairs, encoded.
 const NO_REFERENCES: &[u8] = &[0, 0];
@@ -92,8 +96,14 @@ impl StoredAnnotation {
         value
     }
 
-    /// Its stored form. An encrypted one has its references in plain, and then the ciphertext of the rest and of any `tags`.
-    pub(crate) fn protected(&self, author: &Author, tags: &[PairTag]) -> Vec<u8> {
+    /// Its stored form. An encrypted one has any `parties` and its references in plain, and then the ciphertext of the rest and of
+    /// any `tags`.
+    pub(crate) fn protected(
+        &self,
+        author: &Author,
+        tags: &[PairTag],
+        parties: &[Person],
+    ) -> Vec<u8> {
         if author.cipher == Cipher::Plain {
             return self.bytes();
         }
@@ -103,15 +113,29 @@ impl StoredAnnotation {
         let (mut plain, mut value) = (Vec::with_capacity(64), Vec::with_capacity(128));
         codec::put_cold(&personal, &mut plain);
         plain.extend(tags.iter().flat_map(|tag| tag.0));
+        if let Ok(count @ 1..) = u8::try_from(parties.len()) {
+            value.extend([PARTIES, count]);
+            value.extend(parties.iter().flat_map(|party| party.0));
+        }
         value.extend_from_slice(ENCRYPTED);
         codec::put_cold(&references, &mut value);
         key.encrypt(&plain, &mut value);
         value
     }
 
+    /// Whether a stored form lists the wallets other than its author whose erasure hides it.
+    #[must_use]
+    pub fn names_parties(value: &[u8]) -> bool {
+        value.first() == Some(&PARTIES)
+    }
+
+    pub(crate) fn parties(value: &[u8]) -> impl Iterator<Item = Person> {
+        split_parties(value).0.iter().copied().map(Person)
+    }
+
     /// The ciphertext of [`Self::encrypted`]. Most annotations have no references to decode.
     pub(crate) fn ciphertext(value: &[u8]) -> Option<&[u8]> {
-        let rest = value.strip_prefix(ENCRYPTED)?;
+        let rest = split_parties(value).1.strip_prefix(ENCRYPTED)?;
         let (_, length) = codec::take_cold::<TenantId>(rest).ok()?;
         rest.get(length..)?.strip_prefix(NO_REFERENCES).or_else(|| Some(Self::encrypted(value)?.1))
     }
@@ -119,7 +143,7 @@ impl StoredAnnotation {
     /// The references and the ciphertext in a stored form, unless that is plain.
     #[must_use]
     pub fn encrypted(value: &[u8]) -> Option<(Self, &[u8])> {
-        let value = value.strip_prefix(ENCRYPTED)?;
+        let value = split_parties(value).1.strip_prefix(ENCRYPTED)?;
         let (references, length) = codec::take_cold(value).ok()?;
         Some((references, value.get(length..)?))
     }
@@ -129,6 +153,13 @@ impl StoredAnnotation {
     pub fn seen_by(self, tenant: TenantId) -> Annotation {
         if tenant == self.tenant { self.annotation } else { self.annotation.without_metadata() }
     }
+}
+
+fn split_parties(value: &[u8]) -> (&[[u8; 10]], &[u8]) {
+    let [PARTIES, count, rest @ ..] = value else { return (&[], value) };
+    let length = usize::from(*count).saturating_mul(size_of::<Person>());
+    let (parties, rest) = rest.split_at_checked(length).unwrap_or_default();
+    (parties.as_chunks().0, rest)
 }
 
 /// The kinds of object that can be found by their metadata.

@@ -124,6 +124,17 @@ impl Annotation {
         !REFERENCE_KEYS.contains(&key)
     }
 
+    /// Whether an erasure would change it.
+    #[must_use]
+    pub fn has_personal_text(&self) -> bool {
+        !self.memo.is_empty() || self.personal_pairs().next().is_some()
+    }
+
+    /// Keeps only what an erasure leaves.
+    pub fn erase(&mut self) {
+        *self = std::mem::take(self).split_references().0;
+    }
+
     /// Splits it into what an erasure leaves, and the rest.
     pub(crate) fn split_references(mut self) -> (Self, Self) {
         let references = REFERENCE_KEYS.iter().filter_map(|key| self.metadata.remove_entry(*key));

@@ -141,6 +141,39 @@ impl Ledger {
         }
     }
 
+    /// The accounts of a bare payment besides the author of its text. The text may be about any of them.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "most commands have one party")]
+    pub(crate) fn other_parties(&self, command: &Command, fetched: &Fetched) -> Vec<Person> {
+        let mut parties = Vec::new();
+        let Cipher::Key(own) = self.output.author.cipher else { return parties };
+        let mut add = |id: AccountId| {
+            let person = OrderId::of_payee(id).is_none().then(|| Person::of(id));
+            parties.extend(person.filter(|it| *it != own.id.person));
+        };
+        match command {
+            _ if !self.has(Feature::ErasedParties) => {}
+            Command::Transfer { credit, .. } | Command::Hold { credit, .. } => add(*credit),
+            Command::MultiTransfer { legs, .. } => {
+                legs.iter().flat_map(|leg| [leg.debit, leg.credit]).for_each(add);
+            }
+            Command::Transaction { action, .. } => action.accounts().for_each(add),
+            Command::Post { hold, .. } => {
+                if let Some(hold) = self.hold(hold).or_else(|| fetched.hold(hold).copied()) {
+                    add(hold.credit);
+                }
+            }
+            Command::Act { order, action } => {
+                if let Some(product) = self.products.of(*order) {
+                    product.recipients(Input::Action(action), &mut add);
+                }
+            }
+            _ => {}
+        }
+        parties.sort_unstable_by_key(|it| it.0);
+        parties.dedup();
+        parties
+    }
+
     /// A payment's text is its first payer's. If that is an external account, the text belongs to the wallet that gets the largest
     /// leg, and so not to an account that takes a fee. An account of another shard may be a wallet, and is taken for one.
     fn author(

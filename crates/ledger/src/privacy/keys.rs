@@ -98,7 +98,7 @@ impl Keys {
         is_new
     }
 
-    pub(super) fn is_erased(&self, person: Person) -> bool {
+    pub(crate) fn is_erased(&self, person: Person) -> bool {
         self.head.erased_at.is_some() && self.get(KeyId { person, shard: ERASED }).is_some()
     }
 

@@ -8,6 +8,9 @@
 //! ahead of the text to any other shard, so a read or a webhook never asks another shard for one.
 //! The seed comes from the leader, through the log. Until it has arrived, text is stored in plain.
 //!
+//! A payment's text has one key, because a key for each pair of wallets would not fit into memory. It lists its other parties, and
+//! is not decrypted once one of them is erased.
+//!
 //! Invariants:
 //! - No record of history holds a key or the seed.
 //! - After an erasure, nothing in the ledger yields the wallet's keys, and a late copy is ignored.

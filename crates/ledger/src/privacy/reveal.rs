@@ -63,9 +63,10 @@ impl Ledger {
         replace(&mut child.value, value);
     }
 
-    pub fn reveal_event(&self, event: &mut Event) {
+    /// `wallet` is the [erased person](Self::erased_person) of the event's order.
+    pub fn reveal_event(&self, event: &mut Event, wallet: Option<AccountId>) {
         let Some(rules) = self.products.text_rules() else { return };
-        let what = rules.event(event, &mut |text| self.reveal(None, text));
+        let what = rules.event(event, &mut |text| self.reveal(wallet, text));
         replace(&mut event.what, what);
     }
 

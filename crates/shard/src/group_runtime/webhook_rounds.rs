@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use consensus::Replica;
 use ledger::{EventFilter, EventId, Order, Time};
 use products::endpoint::{Action, Body, DeliveryFailure, DeliveryResult, Lane, Task, Wanted};
-use wire::convert::Annotations;
 use wire::proto::v1::Event;
 
 use super::tenant_webhooks;
@@ -68,8 +67,9 @@ async fn account_events(
         dates.extend(event_dates(replica, &placed).await.ok()?);
         found.extend(page);
     }
-    let objects = text::of_events(replica, found.iter_mut().map(|(_, event)| (account, event)));
-    let annotations = Annotations(replica.annotations(endpoint.tenant, objects).await.ok()?);
+    let shown: Vec<_> = found.iter_mut().map(|(_, event)| (account, event)).collect();
+    let mentioned = text::Mentioned::by_events(replica, endpoint.tenant, shown).await.ok()?;
+    let annotations = mentioned.read(replica).await.ok()?;
     let events = found.into_iter().map(|(place, event)| {
         let id = EventId { shard: replica.shard(), place, at: event.at };
         let date = dates.get(&place).copied();

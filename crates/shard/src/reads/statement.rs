@@ -12,7 +12,7 @@ use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::{StatementPage, StatementQuestion, StatementTotals};
 
 use super::scan::{STEP_MAX, Scan};
-use super::{Mentioned, failure, find_account, read_u128, text, value_dates};
+use super::{Mentioned, failure, find_account, read_u128, value_dates};
 
 pub(super) async fn page(
     replica: &Replica,
@@ -43,7 +43,7 @@ pub(super) async fn page(
         let next = postings.last().filter(|_| postings.len() == limit).map(|last| last.key);
         (postings, next)
     };
-    *mentioned = Mentioned(account.tenant, text::of_postings(replica, &postings));
+    *mentioned = Mentioned::by_postings(replica, account.tenant, &postings);
     let dates = replica.posting_dates(&postings).await.map_err(failure)?;
     let page = Page { postings, more: false, shard, currency };
     let mut sent = StatementPage { next: cursor(next), ..StatementPage::from(&page) };

@@ -1,53 +1,106 @@
-//! The text that postings and events show. An erased wallet's own lines show none, and neither do
-//! the lines of those whom it paid. That also hides text that was stored in plain.
+//! The text that postings and events show. A line of an erased wallet, or with one on its other side, shows only what an erasure
+//! leaves. That also hides older text, which does not name its parties.
 
-use consensus::Replica;
-use ledger::{AccountId, AccountKind, Annotated, Event, Ledger, Posting};
+use std::collections::BTreeMap;
+
+use consensus::{ReadError, Replica};
+use ledger::{AccountId, Annotated, Annotation, Event, Ledger, Posting, TenantId};
 use products::EventKind;
 use wire::convert::Annotations;
 
-/// The objects whose annotations the postings show.
-pub(crate) fn of_postings<'a, T: FromIterator<Annotated>>(
-    replica: &Replica,
-    postings: impl IntoIterator<Item = &'a Posting>,
-) -> T {
-    replica.with_ledger(|ledger| {
-        let shown = postings.into_iter().filter(|it| {
-            shows_text(ledger, it.key.account, || it.key.is_credit().then_some(it.counter))
-        });
-        shown.flat_map(|it| Annotations::of_posting(it, replica.shard())).collect()
-    })
+/// The objects whose annotations go with an answer, and the tenant that reads them.
+#[derive(Default)]
+pub(crate) struct Mentioned {
+    tenant: TenantId,
+    objects: Vec<Annotated>,
+    /// Those on a line with an erased wallet.
+    erased: Vec<Annotated>,
 }
 
-/// Decrypts the events' own text, and returns the objects whose annotations they show.
-pub(crate) fn of_events<'a, T: FromIterator<Annotated>>(
-    replica: &Replica,
-    events: impl IntoIterator<Item = (AccountId, &'a mut Event)>,
-) -> T {
-    replica.with_ledger(|ledger| {
-        let shown = events.into_iter().filter_map(|(account, event)| {
-            ledger.reveal_event(event);
-            shows_text(ledger, account, || payer_of(event))
-                .then(|| Annotations::of_event(account, event))
+impl Mentioned {
+    pub(crate) fn object(tenant: TenantId, object: Option<Annotated>) -> Self {
+        Self { tenant, objects: Vec::from_iter(object), erased: Vec::new() }
+    }
+
+    pub(crate) fn by_postings<'a>(
+        replica: &Replica,
+        tenant: TenantId,
+        postings: impl IntoIterator<Item = &'a Posting>,
+    ) -> Self {
+        let mut all = Self::object(tenant, None);
+        replica.with_ledger(|ledger| {
+            for it in postings {
+                let is_erased = has_erased_side(ledger, it.key.account, || Some(it.counter));
+                all.add(Annotations::of_posting(it, replica.shard()), is_erased);
+            }
         });
-        shown.flatten().collect()
-    })
+        all
+    }
+
+    /// Also decrypts the events' own text.
+    pub(crate) async fn by_events(
+        replica: &Replica,
+        tenant: TenantId,
+        events: Vec<(AccountId, &mut Event)>,
+    ) -> Result<Self, ReadError> {
+        let mut refunded = Vec::new();
+        if replica.with_ledger(Ledger::erased_at).is_some() {
+            let refunds = events.iter().filter(|(_, it)| is_refund(it));
+            refunded.extend(refunds.map(|(_, it)| it.order));
+        }
+        let customers = replica.erased_orders(refunded).await?;
+        let mut all = Self::object(tenant, None);
+        replica.with_ledger(|ledger| {
+            for (account, event) in events {
+                let customer = customers.get(&event.order).copied();
+                ledger.reveal_event(event, customer);
+                let is_erased = has_erased_side(ledger, account, || counter_of(event));
+                all.add(Annotations::of_event(account, event), is_erased);
+            }
+        });
+        Ok(all)
+    }
+
+    fn add(&mut self, objects: impl Iterator<Item = Annotated>, is_erased: bool) {
+        // An order's text stays on the lines of its other parties, such as an envelope's other receivers.
+        for object in objects.filter(|it| !(is_erased && matches!(it, Annotated::Order(_)))) {
+            self.objects.push(object);
+            self.erased.extend(is_erased.then_some(object));
+        }
+    }
+
+    pub(crate) async fn read(self, replica: &Replica) -> Result<Annotations, ReadError> {
+        let objects = self.objects.into_iter().filter(replica.may_be_annotated()).collect();
+        Ok(without(replica.annotations(self.tenant, objects).await?, &self.erased))
+    }
+
+    /// For thousands of objects.
+    pub(crate) async fn read_in_bulk(self, replica: &Replica) -> Result<Annotations, ReadError> {
+        Ok(without(replica.bulk_annotations(self.tenant, self.objects).await?, &self.erased))
+    }
 }
 
-/// Reconciliation needs the references on an external account's lines.
-fn shows_text(
+fn without(mut found: BTreeMap<Annotated, Annotation>, erased: &[Annotated]) -> Annotations {
+    for object in erased {
+        found.entry(*object).and_modify(Annotation::erase);
+    }
+    Annotations(found)
+}
+
+fn has_erased_side(
     ledger: &Ledger,
     account: AccountId,
-    payer: impl FnOnce() -> Option<AccountId>,
+    counter: impl FnOnce() -> Option<AccountId>,
 ) -> bool {
-    ledger.erased_at().is_none()
-        || !payer().into_iter().chain([account]).any(|it| ledger.is_erased(it))
-        || ledger.account(&account).is_some_and(|it| it.kind == AccountKind::External)
+    ledger.erased_at().is_some()
+        && counter().into_iter().chain([account]).any(|it| ledger.is_erased(it))
 }
 
-fn payer_of(event: &Event) -> Option<AccountId> {
-    let EventKind::Posted { is_credit, counter, .. } = EventKind::read(&event.what)? else {
-        return None;
-    };
-    is_credit.then_some(counter)
+fn counter_of(event: &Event) -> Option<AccountId> {
+    let EventKind::Posted { counter, .. } = EventKind::read(&event.what)? else { return None };
+    Some(counter)
+}
+
+fn is_refund(event: &Event) -> bool {
+    matches!(EventKind::read(&event.what), Some(EventKind::ChargeRefunded { .. }))
 }

@@ -47,8 +47,8 @@ pub(super) async fn answer(
     let wanted = ValueStatement::new(id, account.kind.side(), cursor, from, limit);
     let since = from.map_or(Time(0), |from| Date(from.days().into()).start());
     let (lines, next) = replica.value_postings(wanted, since).await.map_err(failure)?;
-    let objects = super::text::of_postings(replica, lines.iter().map(|line| &line.posting));
-    *mentioned = Mentioned(account.tenant, objects);
+    *mentioned =
+        Mentioned::by_postings(replica, account.tenant, lines.iter().map(|line| &line.posting));
     page.postings.extend(lines.iter().map(|line| Posting {
         value_date: put_day(Some(line.date)),
         value_balance: balance_bytes(line.balance),

@@ -65,7 +65,7 @@ impl Replica {
             Ok(found)
         });
         let stored = stored.await.map_err(|error: StoreError| self.failed(error))?;
-        let mut annotations = self.read_annotations(tenant, stored);
+        let mut annotations = self.read_annotations(tenant, stored).await?;
         annotations.extend(others);
         Ok(annotations)
     }

@@ -39,7 +39,12 @@ fn an_erasure_hides_the_text_of_level_3() {
     deployment.upgrade();
     let api = &deployment.api;
     fixture.manifest.recording.await_directory(api);
-    let lists = [format!("{me}/events"), format!("{me}/postings"), format!("{shop}/postings")];
+    let lists = [
+        format!("{me}/events"),
+        format!("{me}/postings"),
+        format!("{shop}/postings"),
+        format!("{shop}/events"),
+    ];
     let paths = || lists.iter().chain([&me, &refund, &transfer, &hold]);
     let has_mark = |path: &&String| api.get(path).to_string().contains(MARK);
     assert_eq!(paths().find(|path| !has_mark(path)), None);

@@ -44,9 +44,9 @@ impl Events {
         };
 
         let shown = events.rows.iter_mut().map(|(_, it)| (it.account, &mut it.event));
-        let objects: Vec<_> = text::of_events(replica, shown);
-        let objects = objects.into_iter().filter(replica.may_be_annotated()).collect();
-        let annotations = Annotations(replica.annotations(list.tenant, objects).await?);
+        let shown: Vec<_> = shown.collect();
+        let mentioned = text::Mentioned::by_events(replica, list.tenant, shown).await?;
+        let annotations = mentioned.read(replica).await?;
         let dated = events.rows.iter().filter(|(_, it)| it.may_be_dated);
         let dated: Vec<_> =
             dated.map(|(at, it)| (it.account, EventPlace::from(*at), &it.event)).collect();

@@ -30,8 +30,9 @@ pub(super) async fn page(
         return Ok(None);
     }
 
-    let objects = text::of_postings(replica, rows.clone().map(|(posting, ..)| posting));
-    let annotations = replica.bulk_annotations(tenant, objects).await.map_err(failure)?;
+    let mentioned =
+        text::Mentioned::by_postings(replica, tenant, rows.clone().map(|(posting, ..)| posting));
+    let Annotations(annotations) = mentioned.read_in_bulk(replica).await.map_err(failure)?;
     let mut page = ExportPage::new(shard, rows.len());
     while !page.is_full()
         && let Some((posting, currency, value_date)) = rows.next()
