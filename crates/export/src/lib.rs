@@ -7,7 +7,8 @@
 //!
 //! **Saved progress is only a hint.** A run checks it against the cluster, which may have been
 //! restored, and against the files' sizes, which a killed or slower exporter may have changed. It
-//! writes again from the first day that fails either check.
+//! writes again from the first day that fails either check. After an erasure, it also writes again each
+//! day whose text has become shorter.
 
 mod destination;
 mod error;

@@ -16,6 +16,9 @@ pub(crate) struct Progress {
     pub(crate) days: Vec<Day>,
     /// The last day's full parts, which need not be read again.
     pub(crate) full: Parts,
+    /// The files have no text that an erasure up to this log index has removed.
+    #[serde(default)]
+    pub(crate) erasure_index: u64,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -25,6 +28,8 @@ pub(crate) struct Day {
     pub(crate) postings: u64,
     /// The size of its files together.
     pub(crate) bytes: u64,
+    /// The length of its memos and metadata, which only an erasure changes. `None` if an earlier release wrote it.
+    pub(crate) text_bytes: Option<u64>,
 }
 
 /// A day's first parts.
@@ -44,7 +49,10 @@ impl Parts {
             balance.or_insert_with(|| Balance::empty(posting)).add(posting);
         }
         self.count = self.count.saturating_add(1);
+        let text_bytes = self.day.map_or(Some(0), |day| day.text_bytes);
         self.day = Some(Day {
+            text_bytes: text_bytes
+                .map(|sum| part.iter().map(Posting::text_bytes).fold(sum, u64::saturating_add)),
             date: last.booking_date,
             last: last.cursor,
             postings: self.day.map_or(0, |day| day.postings).saturating_add(part.len() as u64),

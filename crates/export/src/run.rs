@@ -1,5 +1,8 @@
 //! One run over all shards.
 
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
 use objects::Location;
 
 use crate::destination::Destination;
@@ -12,16 +15,24 @@ use crate::{Error, Format, Source, Summary};
 /// so it is part of the format.
 const PART_ROWS: usize = 100_000;
 
+/// Looking for erased text reads much of history, so an export that stays open does it no more often than this.
+const REVIEW_EVERY: Duration = Duration::from_secs(60 * 60);
+
 /// An open export. It keeps other exporters out of its location until it is dropped.
 pub struct Export {
     destination: Destination,
     pub(crate) part_rows: usize,
+    reviewed: Mutex<Option<Instant>>,
 }
 
 impl Export {
     /// Creates a folder if it is missing.
     pub fn open(location: &Location, format: Format) -> Result<Self, Error> {
-        Ok(Self { destination: Destination::open(location, format)?, part_rows: PART_ROWS })
+        Ok(Self {
+            destination: Destination::open(location, format)?,
+            part_rows: PART_ROWS,
+            reviewed: Mutex::default(),
+        })
     }
 
     /// Exports at least everything that was booked before the call.
@@ -42,6 +53,9 @@ impl Export {
 
         // List before reading, so that a file whose rows are then missing is certainly stale.
         let (mut files, mut summary) = (destination.list()?, Summary::default());
+        let mut reviewed = self.reviewed.lock().unwrap_or_else(PoisonError::into_inner);
+        let (may_review, mut is_reviewed) =
+            (reviewed.is_none_or(|at| at.elapsed() >= REVIEW_EVERY), false);
         for shard in 0..shards {
             let export = ShardExport {
                 source,
@@ -51,7 +65,10 @@ impl Export {
                 unconfirmed: files.remove(&shard).unwrap_or_default(),
                 summary: &mut summary,
             };
-            export.update(self.part_rows)?;
+            is_reviewed |= export.update(self.part_rows, may_review)?;
+        }
+        if is_reviewed {
+            *reviewed = Some(Instant::now());
         }
         Ok(summary)
     }

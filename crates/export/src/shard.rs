@@ -30,11 +30,14 @@ pub(crate) struct ShardExport<'a> {
 }
 
 impl ShardExport<'_> {
-    pub(crate) fn update(mut self, part_rows: usize) -> Result<(), Error> {
-        let mut is_current = false;
+    /// Returns whether it has looked for erased text.
+    pub(crate) fn update(mut self, part_rows: usize, may_review: bool) -> Result<bool, Error> {
+        let (mut is_current, mut erasure_index) = (false, 0);
         if let Some(last) = self.progress.last() {
             match Page::after(self.source, self.shard, last)? {
-                Some(page) => is_current = page.postings.is_empty(),
+                Some(page) => {
+                    (is_current, erasure_index) = (page.postings.is_empty(), page.erasure_index)
+                }
                 None => self.forget_lost_days(last)?,
             }
         }
@@ -44,11 +47,57 @@ impl ShardExport<'_> {
         }
         self.unconfirmed.retain(|file, _| !self.progress.covers(*file));
         if !is_current {
-            self.append(part_rows)?;
+            self.append(part_rows, None)?;
+        }
+        let is_reviewed = may_review && erasure_index > self.progress.erasure_index;
+        if is_reviewed {
+            self.rewrite_erased_days(part_rows)?;
+            self.progress.erasure_index = erasure_index;
+            self.destination.save(self.shard, &self.progress)?;
         }
         let postings = self.progress.days.iter().map(|day| day.postings);
         self.summary.postings = postings.fold(self.summary.postings, u64::saturating_add);
-        self.destination.delete(self.shard, &self.unconfirmed)
+        self.destination.delete(self.shard, &self.unconfirmed)?;
+        Ok(is_reviewed)
+    }
+
+    /// Text about a wallet can be on other accounts' lines and on any day, so every day with text is read again.
+    fn rewrite_erased_days(&mut self, part_rows: usize) -> Result<(), Error> {
+        let mut after = None;
+        for (place, day) in self.progress.days.clone().into_iter().enumerate() {
+            let from = after.replace(day.last);
+            if day.text_bytes == Some(0) || day.text_bytes == Some(self.text_bytes(from, day.last)?)
+            {
+                continue;
+            }
+            // If the run ends here, the next one writes the later days again.
+            let later = self.progress.days.split_off(place.saturating_add(1));
+            self.progress.days.pop();
+            let full = std::mem::take(&mut self.progress.full);
+            self.append(part_rows, Some(day.last))?;
+            if !later.is_empty() {
+                self.progress.days.extend(later);
+                self.progress.full = full;
+            }
+        }
+        Ok(())
+    }
+
+    /// The length of the text that some postings show now.
+    fn text_bytes(&self, mut after: Option<Cursor>, last: Cursor) -> Result<u64, Error> {
+        let mut bytes = 0_u64;
+        loop {
+            let page = Page::read(self.source, self.shard, after)?;
+            for posting in page.postings {
+                (bytes, after) = (bytes.saturating_add(posting.text_bytes()), Some(posting.cursor));
+                if posting.cursor == last {
+                    return Ok(bytes);
+                }
+            }
+            if !page.has_more {
+                return Ok(bytes);
+            }
+        }
     }
 
     /// Keeps a copy of the days that a restore has cut short. It may be the only record of their payments.
@@ -66,7 +115,8 @@ impl ShardExport<'_> {
         self.destination.save(self.shard, &self.progress)
     }
 
-    fn append(&mut self, part_rows: usize) -> Result<(), Error> {
+    /// Writes the postings after the saved ones, up to `last` if there is one.
+    fn append(&mut self, part_rows: usize, last: Option<Cursor>) -> Result<(), Error> {
         let resumed = self.progress.full.day;
         let mut after = resumed.map(|day| day.last).or(self.progress.last());
         let (mut date, mut part, mut end_ms) = (resumed.map(|day| day.date), Vec::new(), None);
@@ -75,6 +125,9 @@ impl ShardExport<'_> {
             for posting in page.postings {
                 if after.replace(posting.cursor).is_none() {
                     self.progress.first = after;
+                    if last.is_none() {
+                        self.progress.erasure_index = page.erasure_index;
+                    }
                 }
                 if date.replace(posting.booking_date).is_some_and(|it| it != posting.booking_date) {
                     self.save_day(&part)?;
@@ -90,10 +143,13 @@ impl ShardExport<'_> {
                         self.save_day(&[])?;
                     }
                 }
+                if after == last {
+                    return self.save_day(&part);
+                }
             }
             // A busy shard must not keep the run from the others.
             let end_ms = *end_ms.get_or_insert(page.time_ms);
-            if !page.has_more || after.is_none_or(|last| last.time_ms > end_ms) {
+            if !page.has_more || after.is_none_or(|it| it.time_ms > end_ms) {
                 return self.save_day(&part);
             }
         }

@@ -47,6 +47,12 @@ pub(crate) struct Posting {
     pub(crate) annotation: Rc<Annotation>,
 }
 
+impl Posting {
+    pub(crate) fn text_bytes(&self) -> u64 {
+        self.annotation.memo.len().saturating_add(self.annotation.metadata.len()) as u64
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Annotation {
     pub(crate) memo: String,
@@ -60,6 +66,7 @@ pub(crate) struct Page {
     pub(crate) time_ms: u64,
     pub(crate) shards: u16,
     pub(crate) tenant: u32,
+    pub(crate) erasure_index: u64,
 }
 
 impl Page {
@@ -123,6 +130,7 @@ impl Page {
             time_ms: response.time_ms,
             shards: response.shards.try_into().ok()?,
             tenant: response.tenant,
+            erasure_index: response.erasure_index,
         })
     }
 }

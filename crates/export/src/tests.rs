@@ -53,7 +53,31 @@ fn page(
         annotations: Vec::new(),
     };
     let (postings, has_more) = (postings.encode_to_vec(), rows.next().is_some());
-    Ok(v1::ExportPostingsResponse { postings, has_more, time_ms: u64::MAX, shards: 1, tenant: 1 })
+    Ok(v1::ExportPostingsResponse {
+        postings,
+        has_more,
+        time_ms: u64::MAX,
+        shards: 1,
+        tenant: 1,
+        erasure_index: 0,
+    })
+}
+
+/// A page of [`HISTORY`] in which each posting has a memo, unless its index is among the erased.
+fn page_with_text(erased: &[u64], after: Option<v1::ExportCursor>) -> v1::ExportPostingsResponse {
+    let page = page(HISTORY, after).unwrap();
+    let mut postings = v1::ExportedPostings::decode(page.postings.as_slice()).unwrap();
+    postings
+        .annotations
+        .push(v1::ExportedAnnotation { memo: "Lin Mei".to_owned(), metadata: Vec::new() });
+    for row in &mut postings.rows {
+        row.annotation = (!erased.contains(&row.cursor.unwrap().index)).then_some(0);
+    }
+    v1::ExportPostingsResponse {
+        postings: postings.encode_to_vec(),
+        erasure_index: erased.len() as u64,
+        ..page
+    }
 }
 
 struct Folder {
@@ -118,6 +142,25 @@ fn many_runs_leave_the_files_of_one() {
     let balances = &folder.files("balances")["balances/day=1970-01-02/0000-00000.csv"];
     let totals = balances.lines().filter_map(|line| Some(line.split_once(",CNY,")?.1));
     assert_eq!(totals.collect::<Vec<_>>(), ["10,0,0.04,4", "5,7,0.03,3"]);
+}
+
+#[test]
+fn an_erasure_rewrites_only_the_days_whose_text_it_has_removed() {
+    let update = |folder: &Folder, erased: &[u64]| {
+        folder.export.update(&|request| Ok(page_with_text(erased, request.after))).unwrap()
+    };
+    for (erased, is_whole) in [(&[2][..], false), (&[6], false), (&[8], false), (&[4, 7, 11], true)]
+    {
+        let (folder, fresh) = (Folder::of(&[]), Folder::of(&[]));
+        let all = update(&folder, &[]).files_written;
+        let summary = update(&folder, erased);
+        assert_eq!((summary.files_written == all, summary.postings), (is_whole, 11));
+        update(&fresh, erased);
+        for table in tables::NAMES {
+            assert_eq!(folder.files(table), fresh.files(table), "{erased:?}");
+        }
+        assert_eq!(update(&folder, erased).files_written, 0);
+    }
 }
 
 #[test]

@@ -115,6 +115,8 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
     for wanted in [ERASED.as_bytes(), ERASED_BIRTH_DATE] {
         assert!(!files_with(&cluster.data(1), wanted).is_empty());
     }
+    cluster.json("export tables --format csv");
+    assert!(!files_with(&home.join("tables"), ERASED.as_bytes()).is_empty());
     cluster.json("clock advance 3d");
     until("the history is archived", || cluster.has_archived(1).then_some(()));
 

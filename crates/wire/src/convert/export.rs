@@ -74,7 +74,14 @@ impl<'a> ExportPage<'a> {
 
     /// Encodes the whole response.
     #[must_use]
-    pub fn finish(self, tenant: TenantId, shards: u16, now: Time, has_more: bool) -> Bytes {
+    pub fn finish(
+        self,
+        tenant: TenantId,
+        shards: u16,
+        now: Time,
+        erasure_index: u64,
+        has_more: bool,
+    ) -> Bytes {
         let annotations = self.annotations.iter().map(|it| v1::ExportedAnnotation {
             memo: it.memo().to_owned(),
             metadata: it.metadata().iter().flat_map(<[_; 2]>::from).cloned().collect(),
@@ -91,6 +98,7 @@ impl<'a> ExportPage<'a> {
             time_ms: now.0,
             shards: shards.into(),
             tenant: tenant.0,
+            erasure_index,
         };
         response.encode_to_vec().into()
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use consensus::Replica;
-use ledger::{Sequence, TenantId};
+use ledger::{Ledger, Sequence, TenantId};
 use runtime::Instant;
 use wire::Failure;
 use wire::convert::{Annotations, ExportPage};
@@ -22,6 +22,8 @@ pub(super) async fn page(
     after: Option<Sequence>,
 ) -> Result<Option<Bytes>, Failure> {
     let (shard, began) = (replica.shard(), Instant::now());
+    // Before the text, so that an erasure which the page misses has a greater index.
+    let erased_at = replica.with_ledger(Ledger::erased_at).unwrap_or(0);
     let is_late = || Instant::now().saturating_duration_since(began) > READING_MAX;
     let read = replica.bulk_postings(tenant, after.unwrap_or(Sequence::MIN), &is_late);
     let (rows, has_more) = read.await.map_err(failure)?;
@@ -42,5 +44,5 @@ pub(super) async fn page(
         page.push(posting, *currency, *value_date, annotation).ok_or(Failure::InvalidRecord)?;
     }
     let (shards, now) = replica.with_ledger(|ledger| (ledger.books().shards.count(), ledger.now()));
-    Ok(Some(page.finish(tenant, shards, now, has_more || rows.next().is_some())))
+    Ok(Some(page.finish(tenant, shards, now, erased_at, has_more || rows.next().is_some())))
 }
