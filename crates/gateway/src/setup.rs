@@ -178,10 +178,11 @@ impl Setup {
         let directory = shared.directory.subscribe();
         let (links, meta) =
             link::begin(shards, dial, &directory, limits.frames_in_flight, &budget, &meter, spawn);
+        let directory = Cached::new(directory);
         let router = Router::new(shards, links.clone(), meta, budget, shared.ended);
+        let router = router.following(directory.clone());
         let router = Arc::new(router.watched(Arc::clone(&meter), options.sampling));
 
-        let directory = Cached::new(directory);
         let reads = Reads::new(
             Arc::clone(&router),
             Arc::clone(dial),

@@ -6,7 +6,7 @@
 //! | Guard | Looks for the key under the former accounts of a moved alias, and at other sources of funds | `moved_aliases`, `credit_sources`, `rival_keys` |
 //! | Judge | Asks the risk engine | `risk` |
 //! | Attribute | Attaches the operator's audit record, a device's signature and the tags of metadata, and names a restricted credential | `operator_write`, `signed`, `pipeline` |
-//! | Submit | Queues the request for its shard's leader, and waits for the reply | `router`, `call` |
+//! | Submit | Masks card numbers, queues the request for its shard's leader, and waits for the reply | `card_numbers`, `router`, `call` |
 //! | Explain | Adds the reasons to a multi-leg transfer that was returned | `pipeline` |
 //! | Retry | Sends a request again if `KEY_REUSED` was not about it | `retries`, `other_scope`, `old_keys` |
 //!
@@ -21,6 +21,7 @@
 //! - No retry lets one key move money twice: see `retries`.
 
 mod call;
+mod card_numbers;
 mod credit_sources;
 mod error;
 mod moved_aliases;

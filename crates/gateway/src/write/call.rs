@@ -1,5 +1,6 @@
 //! The state of one API call: a slot (`Place`) for each of its requests, until all have replies.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use group_commit::Priority;
@@ -234,6 +235,8 @@ struct Notes {
     splits: Vec<Split>,
     /// The claims that a busy gateway did not know to be late.
     claims: Vec<(usize, TenantId, OrderId)>,
+    /// The requests whose card numbers were masked, as they came.
+    unmasked: Vec<(usize, Request)>,
 }
 
 /// A call whose requests are being routed: it cannot finish before [`Opening::close`].
@@ -266,8 +269,8 @@ impl Opening {
         let (begun, is_large) = (Instant::now(), requests >= LARGE_CALL_REQUESTS);
         let call = Arc::new(Call { deadline, begun, trace, is_large, state });
         let caller = Caller { proof, sender, signature, ..deadline.into() };
-        let (made, payers, splits, claims) = Default::default();
-        let notes = Notes { caller, made, payers, splits, claims };
+        let (made, payers, splits, claims, unmasked) = Default::default();
+        let notes = Notes { caller, made, payers, splits, claims, unmasked };
         let end = End { notes, permit, way, begun, priority: None, meter };
         Self { call, end, shed: Default::default() }
     }
@@ -313,6 +316,10 @@ impl Opening {
     pub(super) fn note(&mut self, place: usize, made: Option<Made>, payer: Option<AccountId>) {
         self.end.notes.made.extend(made.map(|made| (place, made)));
         self.end.notes.payers.extend(payer.map(|payer| (place, payer)));
+    }
+
+    pub(super) fn note_unmasked(&mut self, place: usize, request: Request) {
+        self.end.notes.unmasked.push((place, request));
     }
 
     pub(super) fn note_claim(&mut self, place: usize, tenant: TenantId, envelope: OrderId) {
@@ -481,6 +488,10 @@ impl Finished {
             (place, Intent { request, made: None, payer })
         };
         (self.notes.caller.clone(), self.reused.drain(..).map(intent).collect())
+    }
+
+    pub(super) fn take_unmasked(&mut self) -> BTreeMap<usize, Request> {
+        self.notes.unmasked.drain(..).collect()
     }
 
     /// Replaces a reply with that of a second attempt, under a spare key.

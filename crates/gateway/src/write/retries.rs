@@ -94,9 +94,15 @@ impl Writer {
     /// Sends again those of a call's requests whose key another caller has taken, or another source of funds has rejected.
     pub(super) async fn use_spare_keys(&self, finished: &mut Finished) {
         let (caller, reused) = finished.take_reused();
-        let caller = &caller;
+        let unmasked = finished.take_unmasked();
+        let (caller, unmasked) = (&caller, &unmasked);
         let mut retries = stream::iter(reused)
-            .map(|(place, intent)| async move { (place, self.send_again(intent, caller).await) })
+            .map(|(place, intent)| async move {
+                match self.replay_unmasked(unmasked.get(&place), caller.deadline).await {
+                    None => (place, self.send_again(intent, caller).await),
+                    replayed => (place, replayed),
+                }
+            })
             .buffered(AT_ONCE);
         while let Some((place, retry)) = retries.next().await {
             if let Some((key, retry)) = retry {

@@ -439,7 +439,8 @@ impl RiskCheck {
                 return Ok(Intent { request, ..intent });
             }
             Verdict::Deny => {
-                let denied = intent.request.denied();
+                let masked = self.router.card_mask.of(&intent.request);
+                let denied = masked.as_ref().unwrap_or(&intent.request).denied();
                 // If the request is too large for a record, the router refuses it.
                 return Ok(match denied {
                     Ok(request) => Intent { request, ..intent },

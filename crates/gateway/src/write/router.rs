@@ -14,8 +14,10 @@ use wire::status::GatewayLimit;
 use wire::{Failure, Reply, status};
 
 use super::call::{Caller, Finished, Opening, Way};
+use super::card_numbers::CardMask;
 use super::error::Halt;
 use crate::budget::{Budget, Permit};
+use crate::cached::Cached;
 use crate::ended_envelopes::EndedEnvelopes;
 use crate::link::{Link, STALLED_AFTER, Unqueued};
 use crate::meter::Meter;
@@ -51,6 +53,7 @@ pub struct Router {
     draining: AtomicBool,
     meter: Arc<Meter>,
     sampling: Sampling,
+    pub(super) card_mask: CardMask,
 }
 
 impl Router {
@@ -64,6 +67,7 @@ impl Router {
     ) -> Self {
         let (turnstile, crowded_frames, draining, meter, sampling) = Default::default();
         Self {
+            card_mask: CardMask::default(),
             shards,
             links,
             meta,
@@ -183,6 +187,25 @@ impl Router {
         finished
     }
 
+    /// Like [`Self::send`], and leaves card numbers whole.
+    pub(super) fn send_unmasked(
+        &self,
+        deadline: Instant,
+        intent: Intent,
+    ) -> oneshot::Receiver<Finished> {
+        let (to, finished) = oneshot::channel();
+        let mut opening = self.open(deadline, 1, Way::Once(to));
+        let mut ranking = Ranking { highest: Priority::Finishing, is_busy: None };
+        self.route(&mut opening, &mut ranking, 0, Ok(intent));
+        opening.close();
+        finished
+    }
+
+    /// Has it mask card numbers, from the level on that this directory shows.
+    pub(crate) fn following(self, directory: Cached<Arc<ledger::Directory>>) -> Self {
+        Self { card_mask: CardMask(Some(directory)), ..self }
+    }
+
     /// Routes a call's requests. The finished call arrives at `way`.
     pub(super) fn submit(
         &self,
@@ -194,7 +217,12 @@ impl Router {
         let mut opening = self.open(caller, requests.len(), way);
         let highest = if is_bulk { Priority::Bulk } else { Priority::Finishing };
         let mut ranking = Ranking { highest, is_busy: None };
-        for (place, read) in requests.enumerate() {
+        for (place, mut read) in requests.enumerate() {
+            if let Ok(Intent { request, .. }) = &mut read
+                && request.command.attachments().is_some()
+            {
+                self.card_mask.apply(&mut opening, place, request);
+            }
             self.route(&mut opening, &mut ranking, place, read);
         }
         opening.close();

@@ -147,6 +147,10 @@ impl Annotation {
         self
     }
 
+    pub(crate) fn may_have_card_number(&self) -> bool {
+        self.metadata.values().chain([&self.memo]).any(|it| card_numbers::has_enough_digits(it))
+    }
+
     /// No length changes, so it stays within its limits.
     pub(crate) fn mask_card_numbers(&mut self) {
         card_numbers::mask_memo(&mut self.memo);

@@ -57,7 +57,7 @@ pub(super) fn mask_value(key: &str, value: &mut String) {
 }
 
 #[inline]
-fn has_enough_digits(text: &str) -> bool {
+pub(super) fn has_enough_digits(text: &str) -> bool {
     text.len() >= DIGITS_MIN && text.bytes().filter(u8::is_ascii_digit).count() >= DIGITS_MIN
 }
 

@@ -219,6 +219,11 @@ fn a_cluster_without_a_secret_stores_nothing_that_confirms_a_guess() {
         assert!(said.contains("NOT_CONFIGURED"), "{said}");
     }
 
+    let card = "--memo card:4111111111111111 --idempotency-key card";
+    assert_eq!(open(&cluster, card), open(&cluster, card));
+    assert_eq!(files_with(&cluster.data(1), b"4111111111111111"), [] as [PathBuf; 0]);
+    assert!(!files_with(&cluster.data(1), b"card:*").is_empty(), "the search finds the log's text");
+
     let index = |key: &str, value| {
         (key.to_owned(), metadata_index(TenantId(0), ObjectType::Account, key, value).owner)
     };

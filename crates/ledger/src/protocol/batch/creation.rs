@@ -66,6 +66,21 @@ impl Request {
         Some(attached.creation.as_ref().map_or(&attached.annotation, |it| &it.annotation))
     }
 
+    /// A copy whose text has only the last digits of card numbers. `None` if it has no such number.
+    #[inline]
+    #[must_use]
+    pub fn with_masked_cards(&self) -> Option<Self> {
+        self.annotation().filter(|it| it.may_have_card_number())?;
+        let mut masked = self.clone();
+        masked.attach(|it| {
+            it.annotation.mask_card_numbers();
+            if let Some(creation) = &mut it.creation {
+                creation.annotation.mask_card_numbers();
+            }
+        });
+        (masked != *self).then_some(masked)
+    }
+
     #[inline]
     pub(crate) fn creation(&self) -> Option<&Creation> {
         self.command.attachments()?.creation.as_deref()
