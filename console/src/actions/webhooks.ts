@@ -39,7 +39,6 @@ async function secret(account: string) {
   const all: [string, string | undefined][] = [
     [t('Signing secret', '签名密钥'), keys.signing_secrets[0]],
     [t('Encryption key', '加密密钥'), keys.sealing_keys[0]],
-    [t('Previous signing secret', '旧签名密钥'), keys.signing_secrets[1]],
     [t('Previous encryption key', '旧加密密钥'), keys.sealing_keys[1]],
   ];
   const message = keys.sealing_keys[1]

@@ -31,8 +31,9 @@ for (const account of ['acc_hooked', '']) {
       const path = account ? `accounts/${account}/endpoint` : 'endpoint';
       const { signing_secrets, sealing_keys } = await api(`${path}/secret`);
       assert.deepEqual([after['Encryption key'], after['Previous encryption key']], sealing_keys);
-      assert.deepEqual([after['Signing secret'], after['Previous signing secret']], signing_secrets);
-      assert.deepEqual(before, { 'Signing secret': signing_secrets[1], 'Encryption key': sealing_keys[1] });
+      assert.deepEqual([after['Signing secret']], signing_secrets);
+      assert.notEqual(before['Signing secret'], signing_secrets[0]);
+      assert.equal(before['Encryption key'], sealing_keys[1]);
       assert((await user.run(show)).includes(sealing_keys[0]));
       await user.run(rotate);
 

@@ -291,8 +291,7 @@ pub struct Endpoint {
 /// The keys that verify and decrypt an endpoint's webhooks.
 #[derive(Clone, PartialEq, Eq)]
 pub struct EndpointSecret {
-    /// Standard Webhooks secrets, `whsec_…`, newest first. For 24 hours after a rotation there are two, and both
-    /// sign.
+    /// Standard Webhooks secrets, `whsec_…`. After a rotation the previous one is left out.
     pub signing: Vec<String>,
     /// AES-256-GCM keys in base64, newest first. For 24 hours after a rotation there are two, and the older one
     /// encrypts.

@@ -233,11 +233,12 @@ impl Api {
         let now = position.log_time.map_or(0, |time| time.seconds.saturating_mul(1_000));
         let is_old_good = u64::try_from(now).is_ok_and(|now| now < old_until.0);
         let old = secret.checked_sub(1).filter(|_| is_old_good);
-        let numbers = std::iter::once(secret).chain(old);
-        let keys: Vec<_> =
-            numbers.flat_map(|number| callbacks.all_keys(order.id, number)).collect();
+        let mut keys: Vec<_> = callbacks.all_keys(order.id, secret).collect();
+        // The new secret signs every delivery, so a receiver that has it need not trust the old one, which may have leaked.
+        let signing_secrets = keys.iter().map(EndpointKeys::signing_secret).collect();
+        keys.extend(old.into_iter().flat_map(|number| callbacks.all_keys(order.id, number)));
         Ok(v1::EndpointSecret {
-            signing_secrets: keys.iter().map(EndpointKeys::signing_secret).collect(),
+            signing_secrets,
             sealing_keys: keys.iter().map(EndpointKeys::sealing_key).collect(),
         })
     }

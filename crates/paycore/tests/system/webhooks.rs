@@ -251,7 +251,12 @@ fn a_header_is_sent_but_never_stored_or_shown() {
     let request = EndpointRequest::set_with_header(account, &url, EventFilter::All, header);
     assert!(!format!("{request:?}").contains("hunter"));
     sdk.runtime.block_on(sdk.client.change_endpoint(&request)).unwrap();
+    let counts = || {
+        let keys = cluster.json(&format!("webhook secret {}", shop.id));
+        ["signing_secrets", "sealing_keys"].map(|kind| keys[kind].as_array().unwrap().len())
+    };
     cluster.json(&format!("webhook rotate {}", shop.id));
+    assert_eq!(counts(), [1, 2]);
     assert_eq!(next_header().unwrap(), longest);
     for (words, code) in [
         (format!("webhook rotate {}", shop.id), "ROTATION_IN_PROGRESS"),
@@ -260,8 +265,7 @@ fn a_header_is_sent_but_never_stored_or_shown() {
         assert!(cluster.run(&words).2.contains(code), "{words}");
     }
     cluster.json(&format!("webhook rotate {} --revoke-old-keys", shop.id));
-    let keys = cluster.json(&format!("webhook secret {}", shop.id));
-    assert_eq!(keys["signing_secrets"].as_array().unwrap().len(), 1);
+    assert_eq!(counts(), [1, 1]);
 
     std::fs::write(cluster.home.path().join("header"), "Authorization: hunter:file\r\n").unwrap();
     for (flags, expected) in [
