@@ -80,8 +80,8 @@ export const replayAccount = (account: string) =>
     title: t('Replay events', '重放事件'),
     hint: t('Without an event, all of the account’s events are sent again.', '留空则重新投递该账户的全部事件。'),
     fields: { after: { label: t('After the event', '从该事件之后'), isOptional: true } },
-    command: ({ after }, key) => paycore('webhook replay', [account], { after }, key),
-    run: ({ after }, key) => post(`${endpointPath(account)}:replay`, { after: after || undefined }, key),
+    command: ({ after }, key) => paycore('webhook replay', [account], { after, all: !after }, key),
+    run: ({ after }, key) => post(`${endpointPath(account)}:replay`, after ? { after } : { all: true }, key),
   });
 
 export const replayTenant = (today: string) =>

@@ -204,6 +204,7 @@ impl EndpointRequest {
     pub fn replay(account: AccountId, after: Option<EventId>) -> Self {
         let (account, after) = (account_name(account), named(after));
         Self::fresh(Wanted::Replay(v1::ReplayEventsRequest {
+            all: after.is_empty(),
             account,
             after,
             ..Default::default()

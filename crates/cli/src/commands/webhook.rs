@@ -129,9 +129,12 @@ pub(super) struct Replay {
     /// Account id or alias
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Start after this event [default: from the first event]
+    /// Start after this event. Required unless --all is given
     #[arg(long, value_name = "EVENT")]
     after: Option<EventId>,
+    /// Start at the account's first event
+    #[arg(long, conflicts_with = "after")]
+    all: bool,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -180,6 +183,10 @@ pub(super) fn rotate(args: &Rotate, context: &CliContext<'_>) -> Result<(), Fail
 }
 
 pub(super) fn replay(args: &Replay, context: &CliContext<'_>) -> Result<(), Failure> {
+    if args.after.is_none() && !args.all {
+        let hint = "name an event, or pass --all to deliver the account's whole history again";
+        return Err(Failure::usage("--after is missing").with_hint(hint));
+    }
     let request = EndpointRequest::replay(context.account(&args.account)?, args.after);
     change("replay scheduled", &request, &args.account, &args.key, context)
 }

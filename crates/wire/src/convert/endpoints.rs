@@ -166,6 +166,10 @@ impl ToIntent for v1::RotateEndpointSecretRequest {
 impl ToIntent for v1::ReplayEventsRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         ask(&self.idempotency_key, &self.account, context, |fields| {
+            // A receiver remembers ids for some weeks, and would take older events for new ones.
+            if self.after.is_empty() && !self.all {
+                fields.wrong("after", "is missing; name an event, or set `all` to deliver the account's whole history again");
+            }
             fields.event("after", &self.after).map(|event| Action::Replay(event.place))
         })
     }
