@@ -94,6 +94,10 @@ impl Call {
         let url = self.input.optional(field, wanted, |value| {
             value.as_str().filter(|url| url.len() <= URL_BYTES_MAX)
         })?;
+        // The URL is stored as metadata, which every key of the tenant can read.
+        if url.is_some_and(|url| url.contains('?')) {
+            return Err(self.input.wrong(field, "has a query; remove it, and verify the notification's signature instead of a token"));
+        }
         match url.map(|url| self.listener.transport.check(url)) {
             Some(Err(why)) => Err(self.input.wrong(field, format!("is refused: {why}"))),
             Some(Ok(())) | None => Ok(url),

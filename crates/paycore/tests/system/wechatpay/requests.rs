@@ -68,6 +68,7 @@ fn wrong_fields(site: &Site, order: &Value) {
         ("/description", json!("茶".repeat(128))),
         ("/out_trade_no", json!("A 1")),
         ("/notify_url", json!("notify")),
+        ("/notify_url", json!("http://127.0.0.1:9/notify?token=1")),
         ("/notify_url", Value::Null),
         ("/time_expire", json!("2027-03-02T09:00:00")),
     ] {
