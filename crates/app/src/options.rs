@@ -75,9 +75,23 @@ pub struct KeyArg {
     /// same command needs this flag]
     #[arg(long, value_name = "KEY")]
     pub idempotency_key: Option<String>,
-    /// Proof of the payer's identity, for the risk engine after RISK_CHALLENGED
+    /// Proof of the payer's identity, for the risk engine after RISK_CHALLENGED. Off loopback, set PAYCORE_PROOF instead
     #[arg(long, value_name = "TEXT")]
     pub proof: Option<String>,
+}
+
+impl KeyArg {
+    /// The proof to send to these gateways.
+    ///
+    /// # Errors
+    /// If it is on the command line, and one of them is not on loopback.
+    pub fn proof_for(&self, endpoint: &str) -> Result<Option<String>, Failure> {
+        if self.proof.is_some() {
+            check_secret_argument("--proof", urls_of(endpoint), "set PAYCORE_PROOF")?;
+        }
+        let from_variable = || std::env::var("PAYCORE_PROOF").ok().filter(|it| !it.is_empty());
+        Ok(self.proof.clone().or_else(from_variable))
+    }
 }
 
 impl Global {
@@ -158,4 +172,19 @@ pub fn with_scheme(endpoint: &str) -> String {
     let complete =
         |url: &str| if url.contains("://") { url.to_owned() } else { format!("{scheme}://{url}") };
     urls_of(endpoint).map(complete).collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proof_on_the_command_line_is_only_for_loopback() {
+        let key = KeyArg { idempotency_key: None, proof: Some("sms:482913".to_owned()) };
+        assert_eq!(key.proof_for("http://127.0.0.1:7100").unwrap(), key.proof);
+        assert_eq!(
+            key.proof_for("https://gateway.invalid").unwrap_err().hint(),
+            Some("set PAYCORE_PROOF")
+        );
+    }
 }

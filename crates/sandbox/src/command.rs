@@ -75,11 +75,29 @@ struct Run {
     /// Play only these scenarios, such as 3,6
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u8).range(1..=30))]
     only: Vec<u8>,
-    /// Header to send with every webhook, as 'NAME: VALUE'
+    /// Header to send with every webhook, as 'NAME: VALUE', for a receiver on loopback
     #[arg(long, value_name = "HEADER", value_parser = header)]
     header: Option<Value>,
+    /// Read the header from a file
+    #[arg(long, value_name = "FILE", conflicts_with = "header")]
+    header_file: Option<PathBuf>,
     #[command(flatten)]
     file: SecretFile,
+}
+
+impl Run {
+    fn read_header(&self) -> Result<Option<Value>, Failure> {
+        if self.header.is_some() {
+            app::options::check_secret_argument(
+                "--header",
+                [self.url.as_str()],
+                "pass --header-file",
+            )?;
+        }
+        let Some(path) = &self.header_file else { return Ok(self.header.clone()) };
+        let text = app::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
+        header(&text).map(Some).map_err(|why| Failure::usage(format!("{}: {why}", path.display())))
+    }
 }
 
 fn url(text: &str) -> Result<Url, &'static str> {
@@ -128,11 +146,11 @@ fn ignores_hangups() -> bool {
 }
 
 async fn play(run: &Run, screen: &Screen) -> Result<(), Failure> {
-    let keys = Keys::read(&run.file.secret)?;
+    let (header, keys) = (run.read_header()?, Keys::read(&run.file.secret)?);
     let client = TlsFiles::default().client("the receiver", run.url.as_str(), Path::new(""))?;
     let receiver = Receiver::new(client, run.url.clone());
     screen.say(format_args!("starting three nodes, a gateway and a simulated bank"));
-    let mut session = Session::start(&keys, receiver, run.header.clone()).await.map_err(stopped)?;
+    let mut session = Session::start(&keys, receiver, header).await.map_err(stopped)?;
     // A receiver that is down, or has other keys, would fail every scenario for the same reason.
     session.deliver().await.map_err(stopped)?;
 
@@ -167,5 +185,21 @@ fn stopped(why: anyhow::Error) -> Failure {
             "check that the receiver is running, with the keys from `paycore sandbox keys`",
         ),
         Err(why) => Failure::verdict(Verdict::Crashed, format!("the sandbox failed: {why:#}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_header_on_the_command_line_is_only_for_loopback() {
+        let read = |receiver: &str| {
+            let file = SecretFile { secret: PathBuf::new() };
+            let (url, header) = (url(receiver).unwrap(), header("X-Token: 1").ok());
+            Run { url, only: Vec::new(), header, header_file: None, file }.read_header()
+        };
+        assert!(read("http://127.0.0.1:8080/").unwrap().is_some());
+        assert_eq!(read("https://shop.invalid/").unwrap_err().hint(), Some("pass --header-file"));
     }
 }

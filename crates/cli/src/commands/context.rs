@@ -195,6 +195,7 @@ impl<'a> CliContext<'a> {
         currency: Option<Currency>,
         send: impl AsyncFnOnce(&Client) -> Result<Posted, client::Error>,
     ) -> Result<Sent, Failure> {
+        let proof = key.proof_for(&self.invocation.settings.client.endpoint)?;
         self.remember(key, &made)?;
         let (unanswered, own_key) = (Arc::clone(&self.invocation.unanswered), made.clone());
         let guard = move |fingerprint: u64| unanswered.begin_request(fingerprint, &own_key);
@@ -202,7 +203,7 @@ impl<'a> CliContext<'a> {
         let sending = async {
             let client = self.connect().await.map_err(keyed)?;
             let client = self.resolver.declare(client).with_payment_guard(guard);
-            let client = match &key.proof {
+            let client = match &proof {
                 Some(proof) => client.with_proof(proof).map_err(|error| keyed(error.into()))?,
                 None => client,
             };
