@@ -39,7 +39,8 @@ func TestNoSecretIsPrinted(t *testing.T) {
 		}
 	}
 	equal(t, "the request's text", strings.Join(strings.Fields(request.String()), " "), `account:"acc_lin" new_password:"(redacted)"`)
-	encoded = string(must(json.Marshal(map[string]any{"request": request})))
-	equal(t, "JSON has the password", strings.Contains(encoded, secret), false)
+	_, err := json.Marshal(map[string]any{"request": request})
+	equal(t, "JSON is refused", strings.Contains(fmt.Sprint(err), "protojson"), true)
+	equal(t, "JSON without a secret", string(must(json.Marshal(&v1.SetPasswordRequest{Account: "acc_lin"}))), `{"account":"acc_lin"}`)
 	equal(t, "the password to send", request.NewPassword, secret)
 }

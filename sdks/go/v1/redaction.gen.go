@@ -3,7 +3,6 @@
 package paycorev1
 
 import (
-	"encoding/json"
 	"fmt"
 	"log/slog"
 )
@@ -17,8 +16,11 @@ func (x *VerifyCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, 
 // LogValue keeps a structured log from reading the fields.
 func (x *VerifyCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *VerifyCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *VerifyCardRequest) MarshalJSON() ([]byte, error) {
+	type plain VerifyCardRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *ConfirmCardRequest) String() string { return redacted(x) }
@@ -29,8 +31,11 @@ func (x *ConfirmCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 // LogValue keeps a structured log from reading the fields.
 func (x *ConfirmCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *ConfirmCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *ConfirmCardRequest) MarshalJSON() ([]byte, error) {
+	type plain ConfirmCardRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SetRepaymentPlanRequest) String() string { return redacted(x) }
@@ -41,8 +46,11 @@ func (x *SetRepaymentPlanRequest) Format(state fmt.State, _ rune) { fmt.Fprint(s
 // LogValue keeps a structured log from reading the fields.
 func (x *SetRepaymentPlanRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetRepaymentPlanRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetRepaymentPlanRequest) MarshalJSON() ([]byte, error) {
+	type plain SetRepaymentPlanRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CreateEnvelopeRequest) String() string { return redacted(x) }
@@ -53,8 +61,11 @@ func (x *CreateEnvelopeRequest) Format(state fmt.State, _ rune) { fmt.Fprint(sta
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateEnvelopeRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CreateEnvelopeRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CreateEnvelopeRequest) MarshalJSON() ([]byte, error) {
+	type plain CreateEnvelopeRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SignedRequest) String() string { return redacted(x) }
@@ -65,8 +76,11 @@ func (x *SignedRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.St
 // LogValue keeps a structured log from reading the fields.
 func (x *SignedRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SignedRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SignedRequest) MarshalJSON() ([]byte, error) {
+	type plain SignedRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *Request) String() string { return redacted(x) }
@@ -77,8 +91,11 @@ func (x *Request) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()
 // LogValue keeps a structured log from reading the fields.
 func (x *Request) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *Request) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *Request) MarshalJSON() ([]byte, error) {
+	type plain Request
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *BatchedCall) String() string { return redacted(x) }
@@ -98,8 +115,11 @@ func (x *SubmitBatchRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 // LogValue keeps a structured log from reading the fields.
 func (x *SubmitBatchRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SubmitBatchRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SubmitBatchRequest) MarshalJSON() ([]byte, error) {
+	type plain SubmitBatchRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SessionRequest) String() string { return redacted(x) }
@@ -110,8 +130,11 @@ func (x *SessionRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.S
 // LogValue keeps a structured log from reading the fields.
 func (x *SessionRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SessionRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SessionRequest) MarshalJSON() ([]byte, error) {
+	type plain SessionRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CollectChargeRequest) String() string { return redacted(x) }
@@ -122,8 +145,11 @@ func (x *CollectChargeRequest) Format(state fmt.State, _ rune) { fmt.Fprint(stat
 // LogValue keeps a structured log from reading the fields.
 func (x *CollectChargeRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CollectChargeRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CollectChargeRequest) MarshalJSON() ([]byte, error) {
+	type plain CollectChargeRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SetHandleRequest) String() string { return redacted(x) }
@@ -134,8 +160,11 @@ func (x *SetHandleRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x
 // LogValue keeps a structured log from reading the fields.
 func (x *SetHandleRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetHandleRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetHandleRequest) MarshalJSON() ([]byte, error) {
+	type plain SetHandleRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *FindPayeeRequest) String() string { return redacted(x) }
@@ -146,8 +175,11 @@ func (x *FindPayeeRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x
 // LogValue keeps a structured log from reading the fields.
 func (x *FindPayeeRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *FindPayeeRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *FindPayeeRequest) MarshalJSON() ([]byte, error) {
+	type plain FindPayeeRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SweepWalletRequest) String() string { return redacted(x) }
@@ -158,8 +190,11 @@ func (x *SweepWalletRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 // LogValue keeps a structured log from reading the fields.
 func (x *SweepWalletRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SweepWalletRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SweepWalletRequest) MarshalJSON() ([]byte, error) {
+	type plain SweepWalletRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *IssuedCredential) String() string { return redacted(x) }
@@ -183,9 +218,10 @@ func (x *RequestCreditRestructuringRequest) LogValue() slog.Value {
 	return slog.StringValue(x.String())
 }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
 func (x *RequestCreditRestructuringRequest) MarshalJSON() ([]byte, error) {
-	return json.Marshal(x.String())
+	type plain RequestCreditRestructuringRequest
+	return marshalWithoutSecret(x, (*plain)(x))
 }
 
 // String hides the sensitive fields.
@@ -197,8 +233,11 @@ func (x *SetCreditAutopayRequest) Format(state fmt.State, _ rune) { fmt.Fprint(s
 // LogValue keeps a structured log from reading the fields.
 func (x *SetCreditAutopayRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetCreditAutopayRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetCreditAutopayRequest) MarshalJSON() ([]byte, error) {
+	type plain SetCreditAutopayRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CloseCreditLineRequest) String() string { return redacted(x) }
@@ -209,8 +248,11 @@ func (x *CloseCreditLineRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *CloseCreditLineRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CloseCreditLineRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CloseCreditLineRequest) MarshalJSON() ([]byte, error) {
+	type plain CloseCreditLineRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *ConvertCreditRequest) String() string { return redacted(x) }
@@ -221,8 +263,11 @@ func (x *ConvertCreditRequest) Format(state fmt.State, _ rune) { fmt.Fprint(stat
 // LogValue keeps a structured log from reading the fields.
 func (x *ConvertCreditRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *ConvertCreditRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *ConvertCreditRequest) MarshalJSON() ([]byte, error) {
+	type plain ConvertCreditRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CreditOperation) String() string { return redacted(x) }
@@ -242,8 +287,11 @@ func (x *SubmitCreditBatchRequest) Format(state fmt.State, _ rune) { fmt.Fprint(
 // LogValue keeps a structured log from reading the fields.
 func (x *SubmitCreditBatchRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SubmitCreditBatchRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SubmitCreditBatchRequest) MarshalJSON() ([]byte, error) {
+	type plain SubmitCreditBatchRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *PayRequest) String() string { return redacted(x) }
@@ -254,8 +302,11 @@ func (x *PayRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.Strin
 // LogValue keeps a structured log from reading the fields.
 func (x *PayRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *PayRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *PayRequest) MarshalJSON() ([]byte, error) {
+	type plain PayRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *PaymentCode) String() string { return redacted(x) }
@@ -275,8 +326,11 @@ func (x *BindCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.
 // LogValue keeps a structured log from reading the fields.
 func (x *BindCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *BindCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *BindCardRequest) MarshalJSON() ([]byte, error) {
+	type plain BindCardRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *LabelCardRequest) String() string { return redacted(x) }
@@ -287,8 +341,11 @@ func (x *LabelCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x
 // LogValue keeps a structured log from reading the fields.
 func (x *LabelCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *LabelCardRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *LabelCardRequest) MarshalJSON() ([]byte, error) {
+	type plain LabelCardRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SetAutopayRequest) String() string { return redacted(x) }
@@ -299,8 +356,11 @@ func (x *SetAutopayRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, 
 // LogValue keeps a structured log from reading the fields.
 func (x *SetAutopayRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetAutopayRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetAutopayRequest) MarshalJSON() ([]byte, error) {
+	type plain SetAutopayRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SetPasswordRequest) String() string { return redacted(x) }
@@ -311,8 +371,11 @@ func (x *SetPasswordRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 // LogValue keeps a structured log from reading the fields.
 func (x *SetPasswordRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetPasswordRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetPasswordRequest) MarshalJSON() ([]byte, error) {
+	type plain SetPasswordRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CheckPasswordRequest) String() string { return redacted(x) }
@@ -323,8 +386,11 @@ func (x *CheckPasswordRequest) Format(state fmt.State, _ rune) { fmt.Fprint(stat
 // LogValue keeps a structured log from reading the fields.
 func (x *CheckPasswordRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CheckPasswordRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CheckPasswordRequest) MarshalJSON() ([]byte, error) {
+	type plain CheckPasswordRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CreateApiKeyResponse) String() string { return redacted(x) }
@@ -344,8 +410,11 @@ func (x *ConfirmServiceOrderRequest) Format(state fmt.State, _ rune) { fmt.Fprin
 // LogValue keeps a structured log from reading the fields.
 func (x *ConfirmServiceOrderRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *ConfirmServiceOrderRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *ConfirmServiceOrderRequest) MarshalJSON() ([]byte, error) {
+	type plain ConfirmServiceOrderRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *PayServiceOrderRequest) String() string { return redacted(x) }
@@ -356,8 +425,11 @@ func (x *PayServiceOrderRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *PayServiceOrderRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *PayServiceOrderRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *PayServiceOrderRequest) MarshalJSON() ([]byte, error) {
+	type plain PayServiceOrderRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *AuthorizeServiceRequest) String() string { return redacted(x) }
@@ -368,8 +440,11 @@ func (x *AuthorizeServiceRequest) Format(state fmt.State, _ rune) { fmt.Fprint(s
 // LogValue keeps a structured log from reading the fields.
 func (x *AuthorizeServiceRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *AuthorizeServiceRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *AuthorizeServiceRequest) MarshalJSON() ([]byte, error) {
+	type plain AuthorizeServiceRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *SetFundingOrderRequest) String() string { return redacted(x) }
@@ -380,8 +455,11 @@ func (x *SetFundingOrderRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *SetFundingOrderRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetFundingOrderRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetFundingOrderRequest) MarshalJSON() ([]byte, error) {
+	type plain SetFundingOrderRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *UnprotectWalletRequest) String() string { return redacted(x) }
@@ -392,8 +470,11 @@ func (x *UnprotectWalletRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *UnprotectWalletRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *UnprotectWalletRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *UnprotectWalletRequest) MarshalJSON() ([]byte, error) {
+	type plain UnprotectWalletRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CreateAuthorizationRequest) String() string { return redacted(x) }
@@ -404,8 +485,11 @@ func (x *CreateAuthorizationRequest) Format(state fmt.State, _ rune) { fmt.Fprin
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateAuthorizationRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CreateAuthorizationRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CreateAuthorizationRequest) MarshalJSON() ([]byte, error) {
+	type plain CreateAuthorizationRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CreateStandingAuthorizationRequest) String() string { return redacted(x) }
@@ -420,9 +504,10 @@ func (x *CreateStandingAuthorizationRequest) LogValue() slog.Value {
 	return slog.StringValue(x.String())
 }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
 func (x *CreateStandingAuthorizationRequest) MarshalJSON() ([]byte, error) {
-	return json.Marshal(x.String())
+	type plain CreateStandingAuthorizationRequest
+	return marshalWithoutSecret(x, (*plain)(x))
 }
 
 // String hides the sensitive fields.
@@ -434,8 +519,11 @@ func (x *CreateDeviceKeyRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateDeviceKeyRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CreateDeviceKeyRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CreateDeviceKeyRequest) MarshalJSON() ([]byte, error) {
+	type plain CreateDeviceKeyRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *EnableVerificationMethodRequest) String() string { return redacted(x) }
@@ -448,9 +536,10 @@ func (x *EnableVerificationMethodRequest) Format(state fmt.State, _ rune) {
 // LogValue keeps a structured log from reading the fields.
 func (x *EnableVerificationMethodRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
 func (x *EnableVerificationMethodRequest) MarshalJSON() ([]byte, error) {
-	return json.Marshal(x.String())
+	type plain EnableVerificationMethodRequest
+	return marshalWithoutSecret(x, (*plain)(x))
 }
 
 // String hides the sensitive fields.
@@ -462,8 +551,11 @@ func (x *SetEndpointRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state,
 // LogValue keeps a structured log from reading the fields.
 func (x *SetEndpointRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetEndpointRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetEndpointRequest) MarshalJSON() ([]byte, error) {
+	type plain SetEndpointRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *EndpointHeader) String() string { return redacted(x) }
@@ -492,8 +584,11 @@ func (x *SetTenantEndpointRequest) Format(state fmt.State, _ rune) { fmt.Fprint(
 // LogValue keeps a structured log from reading the fields.
 func (x *SetTenantEndpointRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *SetTenantEndpointRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetTenantEndpointRequest) MarshalJSON() ([]byte, error) {
+	type plain SetTenantEndpointRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *CreateBillLinkRequest) String() string { return redacted(x) }
@@ -504,8 +599,11 @@ func (x *CreateBillLinkRequest) Format(state fmt.State, _ rune) { fmt.Fprint(sta
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateBillLinkRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CreateBillLinkRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CreateBillLinkRequest) MarshalJSON() ([]byte, error) {
+	type plain CreateBillLinkRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 
 // String hides the sensitive fields.
 func (x *Household) String() string { return redacted(x) }
@@ -534,5 +632,8 @@ func (x *CreateRepaymentRequest) Format(state fmt.State, _ rune) { fmt.Fprint(st
 // LogValue keeps a structured log from reading the fields.
 func (x *CreateRepaymentRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
 
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *CreateRepaymentRequest) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *CreateRepaymentRequest) MarshalJSON() ([]byte, error) {
+	type plain CreateRepaymentRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}

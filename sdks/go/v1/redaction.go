@@ -1,6 +1,9 @@
 package paycorev1
 
 import (
+	"encoding/json"
+	"errors"
+
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
@@ -12,6 +15,18 @@ const placeholder = "(redacted)"
 
 // redacted is a message's text without the values of its sensitive fields, at any depth.
 func redacted(message proto.Message) string {
+	return prototext.MarshalOptions{}.Format(withoutSecrets(message))
+}
+
+// marshalWithoutSecret encodes the message's fields. It fails rather than write a secret, or a request that cannot be sent again.
+func marshalWithoutSecret(message proto.Message, fields any) ([]byte, error) {
+	if !proto.Equal(message, withoutSecrets(message)) {
+		return nil, errors.New("paycore: the request has a secret; print it with fmt, or store it with protojson")
+	}
+	return json.Marshal(fields)
+}
+
+func withoutSecrets(message proto.Message) proto.Message {
 	shown := proto.Clone(message)
 	// The visitor never fails.
 	_ = protorange.Range(shown.ProtoReflect(), func(path protopath.Values) error {
@@ -20,7 +35,7 @@ func redacted(message proto.Message) string {
 		}
 		return nil
 	})
-	return prototext.MarshalOptions{}.Format(shown)
+	return shown
 }
 
 func redact(message protoreflect.Message) {

@@ -29,15 +29,18 @@ func (x *%[1]s) LogValue() slog.Value { return slog.StringValue(x.String()) }
 `
 	// A response stays plain, because a server passes a new session's secret on to its app.
 	requestMethods = `
-// MarshalJSON writes the same text, because loggers encode requests as JSON. To store or forward a request, use protojson.
-func (x *%[1]s) MarshalJSON() ([]byte, error) { return json.Marshal(x.String()) }
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *%[1]s) MarshalJSON() ([]byte, error) {
+	type plain %[1]s
+	return marshalWithoutSecret(x, (*plain)(x))
+}
 `
 )
 
 // redaction returns the methods that print a message with a secret in it. It removes their String from the files of
 // protoc-gen-go, which has no option to hide a field.
 func redaction(api *protogen.Plugin, files map[string][]byte) []byte {
-	out := bytes.NewBufferString(generated + "package paycorev1\n\nimport (\n\"encoding/json\"\n\"fmt\"\n\"log/slog\"\n)\n")
+	out := bytes.NewBufferString(generated + "package paycorev1\n\nimport (\n\"fmt\"\n\"log/slog\"\n)\n")
 	for _, file := range api.Files {
 		for _, message := range file.Messages {
 			if !file.Generate || !hasSecret(api, message) {
