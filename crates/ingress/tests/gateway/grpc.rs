@@ -366,3 +366,22 @@ async fn a_stopping_gateway_answers_requests_in_flight() {
     cluster.stop_gateway().await;
     assert!(cluster.balance(&wang) >= 2);
 }
+
+#[tokio::test]
+async fn a_key_that_was_stored_with_a_whole_card_number_replays() {
+    use wire::convert::ToIntent as _;
+
+    // Without the directory, the gateway allows for an upgraded cluster.
+    let mut cluster = Cluster::start_leaderless(|_| ()).await;
+    *cluster.shared.leaderless.lock().unwrap() = Some(1);
+    cluster.elect(1);
+    let (lin, wang) = (cluster.wallet("lin", 100).await, cluster.wallet("wang", 0).await);
+    let memo = "card 4111111111111111".to_owned();
+    let asked = v1::TransferRequest { memo, ..transfer("old", &lin, &wang, 10) };
+    cluster.shared.apply(&[asked.to_intent(ledger::TenantId(0)).unwrap().request]);
+    assert!(cluster.client.transfer(asked.clone()).await.unwrap().into_inner().replayed);
+    assert_eq!(cluster.seen("old"), 2, "first masked, and then whole");
+    let other = v1::TransferRequest { memo: "card 5555555555554444".to_owned(), ..asked };
+    assert_eq!(code(&cluster.client.transfer(other).await.unwrap_err()), "KEY_REUSED");
+    assert_eq!(cluster.balance(&wang), 10);
+}
