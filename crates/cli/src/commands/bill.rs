@@ -47,7 +47,7 @@ struct Month {
 
 /// Download the bill of a past day as CSV
 ///
-/// Every download of a bill is identical. The output file appears only when the download is complete.
+/// Every download of a bill is identical, except for text that was erased since. The output file appears only when the download is complete.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore bill download acc_shop 2026-12-20 --kind trade --out trade.csv"
