@@ -54,7 +54,7 @@ impl Report {
             let outcome = match result {
                 Some(Ok(posted)) if posted.replayed || args.dry_run => PAID_BEFORE,
                 Some(Ok(_)) => PAID,
-                Some(Err(Error::Rejected { code, .. })) if args.dry_run => "rejected before",
+                Some(Err(Error::Rejected { .. })) if args.dry_run => "rejected before",
                 Some(Err(Error::Unreadable(_))) => "OUTCOME_UNKNOWN",
                 Some(Err(why)) => why.code().unwrap_or("not sent"),
                 None => TO_PAY,
