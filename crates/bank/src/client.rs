@@ -18,9 +18,10 @@ use reqwest::{Client, Url};
 use serde::de::DeserializeOwned;
 use wire::card_banks::{BankSaid, CardBill, CardToken, HolderCheck, News};
 
+use super::day_file::{DayFile, FILE_BYTES_MAX};
 use super::protocol::{
-    ANSWER_BYTES_MAX, Answer, CodeCheck, DayFile, FILE_BYTES_MAX, NameCheck, Named, Owed, Payment,
-    SIGNATURE, Status, Token, Verdict,
+    ANSWER_BYTES_MAX, Answer, CodeCheck, NameCheck, Named, Owed, Payment, SIGNATURE, Status, Token,
+    Verdict,
 };
 use super::signature::{Secret, request_target};
 
@@ -161,7 +162,9 @@ impl BankClient {
         let path = format!("/files/{date}");
         let (status, body) =
             self.ask((Method::GET, &path), Vec::new(), FILE_MAX, FILE_BYTES_MAX).await?;
-        let read = (status == StatusCode::OK).then(|| DayFile::read(&body))?;
+        // A large file takes seconds to index, and this thread may serve a shard.
+        let read = || tokio::task::spawn_blocking(move || DayFile::read(&body));
+        let read = (status == StatusCode::OK).then(read)?.await.ok()?;
         let unreadable = |why: &_| tracing::warn!(date, %why, "a bank's file cannot be read");
         let file = Arc::new(read.inspect_err(unreadable).ok()?);
         files.insert(date.to_owned(), (Instant::now(), Arc::clone(&file)));

@@ -13,6 +13,7 @@
 mod cards;
 mod client;
 mod clock;
+mod day_file;
 mod external_calls;
 mod protocol;
 mod reconcile;

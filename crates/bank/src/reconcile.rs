@@ -34,7 +34,8 @@ use serde::Serialize;
 use wire::convert::{FUNDING, correction_ids, late_id, unasked_id};
 
 use super::client::BankClient;
-use super::protocol::{DayFile, Listed, read_reference, reference};
+use super::day_file::{DayFile, Listed};
+use super::protocol::{read_reference, reference};
 use crate::clock::Clock;
 use app::config::BankSpec;
 use app::exit::Failure;

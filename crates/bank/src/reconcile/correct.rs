@@ -12,7 +12,8 @@ use products::BusinessDate;
 use products::repayment::Bank;
 
 use super::{Booked, DAYS_BEFORE, Difference, DifferenceKind, Entry, Reconciler, corrections};
-use crate::protocol::{DayFile, read_reference};
+use crate::day_file::DayFile;
+use crate::protocol::read_reference;
 use app::exit::Failure;
 
 impl Reconciler {

@@ -10,7 +10,7 @@ use serde::Serialize;
 use wire::convert::settlement_id;
 
 use super::{DAY_MS, DAYS_BEFORE, DAYS_BEFORE_MAX, Reconciler, is_taken};
-use crate::protocol::DayFile;
+use crate::day_file::DayFile;
 use app::exit::Failure;
 
 /// The total of one side of a daily file, in one currency.

@@ -30,7 +30,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("app", "access client ledger products runtime wire"),
     ("spreadsheet", "app ledger"),
     ("bank-files", "app client spreadsheet"),
-    ("bank", "app client ledger products runtime spreadsheet wire"),
+    ("bank", "app client ledger products runtime wire"),
     (
         "server",
         "access app bank consensus gateway ingress ledger objects products shard transcode wire",
