@@ -77,6 +77,16 @@ impl Period {
 }
 
 impl Terms {
+    /// The annual rate of its schedule. A first period that is not a month long counts by its days.
+    #[must_use]
+    pub fn annual_rate(&self, periods: &[Period]) -> super::AnnualRate {
+        if self.first_due.is_some_and(|due| Some(due) != self.start.plus_months(1)) {
+            super::AnnualRate::on_dates(self.start, periods)
+        } else {
+            super::AnnualRate::of(periods)
+        }
+    }
+
     pub fn schedule(&self) -> Result<Vec<Period>, TermsError> {
         Ok(self.schedule_over(&self.spans()?))
     }

@@ -85,7 +85,11 @@ pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         division: Division { rounding, parts, remainder, unit },
     };
     let schedule = terms.schedule().map_err(|why| Failure::usage(format!("--{why}")))?;
-    invocation.screen.show(&ScheduleView::new(&schedule, lent.currency))
+    invocation.screen.show(&ScheduleView::new(
+        &schedule,
+        terms.annual_rate(&schedule),
+        lent.currency,
+    ))
 }
 
 fn model(args: &Args) -> Result<Model, Failure> {

@@ -53,13 +53,12 @@ impl Sums {
 }
 
 impl ScheduleView {
-    pub(super) fn new(periods: &[Period], currency: Currency) -> Self {
+    pub(super) fn new(periods: &[Period], rate: AnnualRate, currency: Currency) -> Self {
         let view = |(number, &period): (u16, &Period)| PeriodView {
             number,
             due_date: period.due,
             sums: Sums::of(&[period], currency),
         };
-        let rate = AnnualRate::of(periods);
         Self {
             periods: (1..).zip(periods).map(view).collect(),
             total: Sums::of(periods, currency),

@@ -133,7 +133,7 @@ pub fn instalment_quote(
         };
         Refusal::field(field, why.to_string().split_once(": ").unwrap_or_default().1.to_owned())
     })?;
-    Ok(schedule(&periods, AnnualRate::of(&periods), currency))
+    Ok(schedule(&periods, terms.annual_rate(&periods), currency))
 }
 
 pub(super) fn schedule(
