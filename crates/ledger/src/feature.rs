@@ -358,8 +358,14 @@ features! {
         ExclusiveSchedules,
         /// A card's bill can be repaid while an earlier repayment of that card is under way.
         ExclusiveRepayments,
-        /// Credit can pay an ordinary account that has a password, a handle or a checked face.
+        /// Credit can pay an ordinary account that has a password, a handle or a checked face, or is not marked as a merchant's.
         PersonalAccounts,
+        /// A service order debits a card that nobody has verified or listed.
+        VerifiedCollection,
+        /// A record that is full forgets its oldest card mark, refunded purchase or purchase since a correction, and goes on as if it had not.
+        BoundedMemories,
+        /// A breaker counts only the collections in its window, so that of a quiet service never opens.
+        QuietBreakers,
         /// The operator's reset of a password leaves the cards' autopays, plans and shared reminders.
         ResetSchedules,
         /// An authorization of an envelope names no receivers, and pays any.

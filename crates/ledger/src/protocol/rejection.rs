@@ -278,7 +278,7 @@ generate::rejections! {
         CardNotFound,
         #[code("TOO_MANY_CARDS", 50, PRECONDITION)]
         #[error("the account has the maximum number of cards")]
-        #[action("Unbind a card first. An account can have at most 16 cards.")]
+        #[action("Unbind a card first. An account can have at most 16 cards, and remembers at most 64 as another person's.")]
         TooManyCards,
         #[code("RISK_DENIED", 51, PRECONDITION)]
         #[error("the risk engine denied the request")]
@@ -549,7 +549,7 @@ generate::rejections! {
         },
         #[code("GRAY_GATE_NOT_MET", 319, PRECONDITION)]
         #[error("the conversion gate is not met: {conversions} of {users} users have paid")]
-        #[action("Wait until the gray release has enough users, and 15% of them have paid for an order.")]
+        #[action("Wait until the gray release has enough users, and 15% of them have an order that is done.")]
         GrayGateNotMet {
             /// The users of the gray release.
             users: u64,
@@ -638,7 +638,7 @@ generate::rejections! {
         #[action("Finish or cancel one of the customer's orders first.")]
         TooManyServiceOrders,
         #[code("PAYMENT_DECLINED", 292, PRECONDITION)]
-        #[error("the payment of the service order was declined")]
+        #[error("the payment was declined")]
         #[action("Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore.")]
         PaymentDeclined,
         #[code("CREDIT_PRODUCT_NOT_FOUND", 200, NOT_FOUND)]
@@ -877,7 +877,7 @@ generate::rejections! {
         MarkNotFound,
         #[code("NOT_DISPUTABLE", 220, PRECONDITION)]
         #[error("the credit line has no such purchase that can be disputed")]
-        #[action("Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed.")]
+        #[action("Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed, and none from before the line's last 32 refunded purchases. The lender can still give a credit.")]
         NotDisputable,
         #[code("ALREADY_DISPUTED", 221, PRECONDITION)]
         #[error("the purchase has been disputed already")]
@@ -948,8 +948,8 @@ generate::rejections! {
         #[action("If the date of birth is wrong, correct birth_date in the customer's identity.")]
         BorrowerUnderAge,
         #[code("PAYEE_NOT_MERCHANT", 610, PRECONDITION)]
-        #[error("credit pays only merchants, and the payee is a personal wallet: it is protected, or has a Pay Score, a password, a handle or a checked face")]
-        #[action("Pay from the wallet, or draw the amount first. A shop needs an account with none of these, or one with buckets.")]
+        #[error("credit pays only merchants, and the payee is not marked as one, or is a personal wallet: it is protected, or has a Pay Score, a password, a handle or a checked face")]
+        #[action("Pay from the wallet, or draw the amount first. A shop needs an account with none of these and the metadata `merchant=true`, or one with buckets.")]
         PayeeNotMerchant,
         #[code("RETURN_ALREADY_REQUESTED", 650, PRECONDITION)]
         #[error("the customer has already requested a return of this service order")]
@@ -1055,6 +1055,13 @@ generate::rejections! {
             /// The amount that was sent, in minor units.
             requested: u64,
             /// When the earlier correction is 24 hours old.
+            until: Time,
+        },
+        #[code("TOO_MANY_CORRECTIONS", 733, PRECONDITION)]
+        #[error("the line has had 16 waivers or credits in the last day, and could not recognise the repeat of another")]
+        #[action("Wait until `until`, then use a new idempotency key.")]
+        TooManyCorrections {
+            /// When the oldest of them is 24 hours old.
             until: Time,
         },
         #[code("DISPUTE_OPEN", 770, PRECONDITION)]

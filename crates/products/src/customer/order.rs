@@ -207,7 +207,10 @@ fn ask(
         Action::Bind(_) if present.is_protected(body.account) => {
             return Err(Rejection::CardVerificationNeeded);
         }
-        Action::Bind(card) => bind(&mut body, card)?,
+        Action::Bind(card) => {
+            body.check_room_for_mark(&card, present)?;
+            bind(&mut body, card)?;
+        }
         Action::Label { card, label } => {
             check_label(&label)?;
             body.card_mut(card)?.label = label;

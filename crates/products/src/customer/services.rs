@@ -5,7 +5,7 @@
 //! the holder's own freeze stops only the first attempt to collect an order: after that, the total is a debt.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
+use ledger::{AccountId, Effect, Feature, Order, OrderId, Present, Rejection, Step};
 
 use super::action::Action;
 use super::body::Body;
@@ -47,14 +47,19 @@ pub enum ServiceAction {
 }
 
 impl Body {
-    /// The preferred sources, then the wallet, then the customer's own cards. Credit is never implied.
+    /// The preferred sources, then the wallet, then the customer's own cards. Credit is never implied, nor with `needs_holder` a
+    /// card whose holder is not verified: it may be a relative's, which was bound only to be repaid.
     #[must_use]
-    pub fn funding_order(&self) -> Vec<Source> {
-        let cards = self.cards.iter().filter(|card| !card.is_others);
-        let cards = cards.map(|card| Source::Card(card.id));
-        let mut implied: Vec<_> = std::iter::once(Source::Wallet).chain(cards).collect();
+    pub fn funding_order(&self, needs_holder: bool) -> Vec<Source> {
+        let own = || self.cards.iter().filter(|card| !card.is_others).map(|card| card.id);
+        let cards = own().filter(|card| !needs_holder || self.is_verified(*card));
+        let mut implied: Vec<_> =
+            std::iter::once(Source::Wallet).chain(cards.map(Source::Card)).collect();
         let mut sources = self.preferred_sources.clone();
-        sources.retain(|source| *source == Source::Credit || implied.contains(source));
+        sources.retain(|source| match *source {
+            Source::Card(card) => own().any(|own| own == card),
+            Source::Wallet | Source::Credit => true,
+        });
         implied.retain(|source| !sources.contains(source));
         sources.extend(implied);
         sources
@@ -131,7 +136,8 @@ pub(super) fn receive(
             if matches!(message, ToCustomer::Sources) {
                 body.check_unlocked(present.now)?;
             }
-            Ok(unchanged.with(Reply::Sources(body.funding_order()).to(from)))
+            let sources = body.funding_order(present.has(Feature::VerifiedCollection));
+            Ok(unchanged.with(Reply::Sources(sources).to(from)))
         }
         ToCustomer::Pay { amount, card, number }
         | ToCustomer::PayDebt { amount, card, number }

@@ -16,7 +16,7 @@ pub use course::{Bank, Course, Move};
 pub(crate) use order::Repayments;
 pub use order::{
     Action, BankCall, BankCard, Body, CARD_BYTES_MAX, Ended, LATE_MS, PAY_MS, Terms, WINDOW_MS_MAX,
-    bank_call, is_ignored, late,
+    bank_call, is_debited, is_ignored, late,
 };
 pub use settlement::{SETTLE_DAYS_MAX, settlement};
 pub(crate) use suspense::uncollected;

@@ -241,6 +241,17 @@ pub fn bank_call(order: &Order) -> Option<BankCall> {
     Some(BankCall { side, bank, reference, card, amount, currency, payment })
 }
 
+/// Whether a card's debit has served its purpose, once that is certain. The answer never changes.
+///
+/// A payment must have reached its payee. A card's repayment need only be funded, as one from the account is.
+#[must_use]
+pub fn is_debited(order: &Order) -> Option<bool> {
+    let Body { terms, progress, .. } = Body::of(order);
+    let paid = if terms.kind == Kind::Repayment { State::UnderWay } else { State::Done };
+    let mut states = progress.into_iter().map(|(state, _)| state);
+    states.find(|state| *state == paid || state.is_final()).map(|state| state == paid)
+}
+
 /// Whether an action is a bank's report that cannot change the payment's final result. Such reports
 /// are only counted.
 #[must_use]

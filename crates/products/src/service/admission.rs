@@ -1,6 +1,6 @@
 //! Which orders a service admits, and what it learns from them.
 
-use ledger::{AccountId, Effect, Order, OrderId, Rejection, Time};
+use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Time};
 
 use super::Stage;
 use super::body::Body;
@@ -48,10 +48,10 @@ impl Body {
         record: &Order,
         order: OrderId,
         message: Message,
-        now: Time,
+        present: Present<'_>,
     ) -> Vec<Effect> {
         let (customer, amount, outcome) = match message {
-            Message::Admit(asked) => return self.admit(record, order, &asked, now),
+            Message::Admit(asked) => return self.admit(record, order, &asked, present.now),
             Message::Outcome { customer, amount, outcome } => (customer, amount, outcome),
         };
         self.orders.add(outcome);
@@ -63,7 +63,7 @@ impl Body {
             effects
                 .extend(self.flag(record.id, AbnormalOrder { order, customer, amount, anomaly }));
         }
-        effects.extend(self.feed_breaker(outcome, now).map(|event| self.report(event)));
+        effects.extend(self.feed_breaker(outcome, present).map(|event| self.report(event)));
         effects
     }
 
@@ -98,11 +98,11 @@ impl Body {
         [stored, self.report(ServiceEvent::OrderFlagged(finding))]
     }
 
-    fn feed_breaker(&mut self, outcome: Outcome, now: Time) -> Option<ServiceEvent> {
+    fn feed_breaker(&mut self, outcome: Outcome, present: Present<'_>) -> Option<ServiceEvent> {
         let breaker = self.breaker.as_mut().filter(|_| self.stage == Stage::Live)?;
         match outcome {
-            Outcome::Paid => breaker.record(false, now),
-            Outcome::CollectionFailed => breaker.record(true, now),
+            Outcome::Paid => breaker.record(false, present),
+            Outcome::CollectionFailed => breaker.record(true, present),
             Outcome::Defaulted | Outcome::Cancelled => None,
         }
     }

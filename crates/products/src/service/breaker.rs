@@ -12,7 +12,7 @@
 use std::ops::RangeInclusive;
 
 use bincode::{Decode, Encode};
-use ledger::{Rejection, Time};
+use ledger::{Feature, Present, Rejection, Time};
 
 use crate::event::service::ServiceEvent;
 
@@ -127,10 +127,16 @@ impl Breaker {
     }
 
     /// Counts a collection, and returns the event if that opens or closes the breaker.
-    pub(super) fn record(&mut self, has_failed: bool, now: Time) -> Option<ServiceEvent> {
+    pub(super) fn record(
+        &mut self,
+        has_failed: bool,
+        present: Present<'_>,
+    ) -> Option<ServiceEvent> {
+        let now = present.now;
         match &mut self.trip {
             None => {
-                self.slide(has_failed, now);
+                let stretches = present.has(Feature::QuietBreakers);
+                self.slide(has_failed, if stretches { self.settings.min_calls } else { 0 }, now);
                 self.is_over_limit().then(|| self.open(now))
             }
             Some(trip) if now < trip.half_open_at => None,
@@ -143,11 +149,20 @@ impl Breaker {
         }
     }
 
-    fn slide(&mut self, has_failed: bool, now: Time) {
+    /// The window reaches back as far as it takes to hold `calls_min`. A bucket takes a tenth of them, which bounds the buckets.
+    fn slide(&mut self, has_failed: bool, calls_min: u32, now: Time) {
         let window_ms = milliseconds(self.settings.window_seconds);
-        self.window.retain(|bucket| now < bucket.start.plus_ms(window_ms));
+        let mut newer: u64 = self.window.iter().map(|bucket| u64::from(bucket.calls)).sum();
+        self.window.retain(|bucket| {
+            newer = newer.saturating_sub(bucket.calls.into());
+            now < bucket.start.plus_ms(window_ms) || newer.saturating_add(1) < calls_min.into()
+        });
+        let is_open = |bucket: &Bucket| {
+            now < bucket.start.plus_ms(window_ms / BUCKETS)
+                || u64::from(bucket.calls) < u64::from(calls_min) / BUCKETS
+        };
         match self.window.last_mut() {
-            Some(bucket) if now < bucket.start.plus_ms(window_ms / BUCKETS) => {
+            Some(bucket) if is_open(bucket) => {
                 bucket.calls = bucket.calls.saturating_add(1);
                 bucket.failures = bucket.failures.saturating_add(has_failed.into());
             }
@@ -171,5 +186,25 @@ impl Breaker {
         self.trip =
             Some(Trip { half_open_at: until, probes_left: 0, refill_at: until, successes: 0 });
         ServiceEvent::BreakerOpened
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quiet_service_is_judged_by_its_latest_collections() {
+        let (settings, mut now) = (BreakerSettings::DEFAULT, Time(0));
+        let mut breaker = Breaker::new(settings);
+        let mut collect = |has_failed| {
+            now = now.plus_ms(60_000);
+            breaker.slide(has_failed, settings.min_calls, now);
+            assert!(breaker.window.len() <= 12);
+            breaker.is_over_limit()
+        };
+        assert!((0..1_000).all(|_| !collect(false)));
+        let failures = (1..=50).find(|_| collect(true));
+        assert!(matches!(failures, Some(25..=28)), "{failures:?}");
     }
 }

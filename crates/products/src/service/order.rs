@@ -40,7 +40,7 @@ impl Product for Services {
             if from.product() == Some(SubKind::ServiceUser.into()) {
                 body.take_notice(record.id, decode(message)?)
             } else {
-                body.receive(record, from, decode(message)?, present.now)
+                body.receive(record, from, decode(message)?, present)
             }
         } else if let Trigger::Undelivered { .. } = trigger {
             // The order has ended since its request.

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use ledger::{Directory, Feature, Time};
+use ledger::{Currency, Directory, Feature, Time};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
+use super::currencies::Scale;
 use super::policy::Policy;
 use crate::loan::line::{Due, EarlySettlement, LateCharge, Options};
 use crate::loan::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
@@ -119,12 +120,33 @@ impl CreditProduct {
     /// The options of a product at a log time. `None` unless it is shipped or has a table in force.
     #[must_use]
     pub fn at(directory: &Directory, name: &str, now: Time) -> Option<Options> {
+        Self::in_currency(directory, name, Currency::CNY, now)
+    }
+
+    /// Like [`Self::at`], with the amounts converted to a line's currency.
+    #[must_use]
+    pub fn in_currency(
+        directory: &Directory,
+        name: &str,
+        currency: Currency,
+        now: Time,
+    ) -> Option<Options> {
         let published = super::in_force::<Self>(directory, &format!("{CREDIT_PREFIX}{name}"), now);
         let shipped = || Self::is_shipped(name).then(Rc::<Self>::default);
-        published
-            .or_else(shipped)?
-            .options(name, |feature| feature.is_on_at(directory.level()))
-            .ok()
+        let mut table = published.or_else(shipped)?;
+        if let Some(scale) = Scale::at(directory, currency, now) {
+            let Self {
+                tolerance_minor, minimum_floor_minor, exposure_cap_minor, late_charge, ..
+            } = Rc::make_mut(&mut table);
+            let has_cap = *exposure_cap_minor > 0;
+            scale.convert([tolerance_minor, minimum_floor_minor, &mut *exposure_cap_minor]);
+            // A cap of 0 would be none.
+            *exposure_cap_minor = (*exposure_cap_minor).max(has_cap.into());
+            if let LateRule::Once { fee_min_minor, .. } = late_charge {
+                scale.convert([fee_min_minor]);
+            }
+        }
+        table.options(name, |feature| feature.is_on_at(directory.level())).ok()
     }
 
     /// The application policy of a product at a log time, and the version of its table. `None` if it takes no applications.

@@ -275,6 +275,34 @@ fn an_order_that_was_confirmed_before_a_restore_debits_a_card_only_by_hand() {
 }
 
 #[test]
+fn an_unverified_card_is_debited_only_once_it_is_listed() {
+    use ledger::feature::{LEVEL_4, LEVEL_6};
+    let mut shop = Shop::new(Layout::CrossShard);
+    for next in LEVEL_4..=LEVEL_6 {
+        shop.scene.raise_level_to(next);
+    }
+    shop.open_score(700);
+    shop.bind_card();
+    let (debit, credit, amount) = (shop.customer, shop.merchant, minor(crate::scene::OPENING));
+    shop.ask(Command::Transfer { debit, credit, amount, currency: Currency::CNY }).unwrap();
+    let terms = shop.terms("P-1", 900);
+    shop.create(&Terms { kind: RiskFundKind::EstimatedCost, ..terms }).unwrap();
+    shop.act(&Action::Confirm(shop.customer)).unwrap();
+    let debited = |shop: &mut Shop, action: &Action| {
+        shop.act(action).unwrap();
+        shop.scene.pass(1);
+        shop.settle();
+        shop.scene.bank_says(products::bank::Word::Paid);
+        shop.settle();
+        shop.scene.total(ledger::AccountKind::BankIn(BANK)).abs()
+    };
+    assert_eq!(debited(&mut shop, &Action::Complete { lines: lines(900), total: 900 }), 0);
+    let list = customer::ServiceAction::Prefer(vec![Source::Card(CARD)]);
+    shop.tell_customer(&customer::Action::Service(list)).unwrap();
+    assert_eq!(debited(&mut shop, &Action::Collect), 900);
+}
+
+#[test]
 fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_then_spends_the_cleared_money_first()
  {
     use ledger::AccountKind;

@@ -10,7 +10,7 @@ use ledger::{
 };
 use products::customer::{self, CardId, Identity};
 use products::service::{self, Mode, Policy, Stage};
-use products::service_order::{Action, Item, Lines, RiskFundKind, Terms, order_id};
+use products::service_order::{Action, Item, Lines, RiskFundKind, Source, Terms, order_id};
 use products::{Rate, score};
 use runtime::simulated;
 
@@ -149,6 +149,9 @@ impl Client {
 
         let card = self.bank_card(bank::service_token_of(customer));
         self.bind(customer, CARD, card).await;
+        let sources = vec![Source::Wallet, Source::Card(CARD)];
+        let list = customer::Action::Service(customer::ServiceAction::Prefer(sources));
+        self.ask_customer(customer, list).await;
         let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
         self.ask_customer(customer, customer::Action::Identify(identity)).await;
         Some(Visit { merchant, service, customer })

@@ -43,7 +43,7 @@ impl Body {
     pub(super) fn assess(&mut self, history: History, order: &Order, present: Present<'_>) {
         self.turnover = history.turnover;
         let Present { directory, now, .. } = present;
-        let options = CreditProduct::at(directory, &self.product, now);
+        let options = CreditProduct::in_currency(directory, &self.product, order.currency, now);
         let Some(((policy, version), options)) =
             CreditProduct::policy_at(directory, &self.product, now).zip(options)
         else {

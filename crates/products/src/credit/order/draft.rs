@@ -135,7 +135,7 @@ impl<'a> Draft<'a> {
             matches!(activity.kind, ActivityKind::Repayment | ActivityKind::Refund);
         let refunder = self.refunder(&activity);
         if let Some(refunder) = refunder.filter(|_| activity.kind == ActivityKind::Purchase) {
-            outcome.line.note_purchase(refunder.to_u128());
+            outcome.line.note_purchase(refunder.to_u128(), activity.amount);
         }
         for record in &outcome.records {
             if let Record::Repaid(receipt) = *record {

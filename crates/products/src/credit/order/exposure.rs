@@ -64,7 +64,10 @@ impl<'a> Draft<'a> {
         if order.id != line_id(order.tenant, terms.account, &terms.product) {
             return Err(Rejection::InvalidCommand);
         }
-        let options = CreditProduct::at(directory, &terms.product, now);
+        if !crate::tables::has_limits(directory, order.currency, now) {
+            return Err(Rejection::CurrencyWithoutLimits);
+        }
+        let options = CreditProduct::in_currency(directory, &terms.product, order.currency, now);
         let options = options.ok_or(Rejection::CreditProductNotFound)?;
         let others = OtherLines::of(order, terms.account, present);
         let grant = others.grant(&terms.decision, terms.limit)?;

@@ -17,8 +17,8 @@ impl Body {
         directory: &Directory,
         now: Time,
     ) -> Result<Self, Rejection> {
-        let options =
-            CreditProduct::at(directory, product, now).ok_or(Rejection::CreditProductNotFound)?;
+        let options = CreditProduct::in_currency(directory, product, wallet.currency, now)
+            .ok_or(Rejection::CreditProductNotFound)?;
         // No rate depends on the billing day, but a fixed due day rules some out.
         let open = |bill_day| {
             let grant = Grant { limit: 0, exposure_elsewhere: 0 };

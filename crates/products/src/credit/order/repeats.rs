@@ -11,7 +11,7 @@ use crate::loan::line::{Case, CaseKind};
 /// How long the same correction counts as a repeat: a day, which covers a change of shift.
 const REPEAT_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// Maximum corrections that a line remembers. It bounds the order's body.
+/// Maximum corrections of a line in that time. It bounds the order's body.
 const REMEMBERED_MAX: usize = 16;
 
 /// A line's latest waivers and credits, oldest first.
@@ -41,8 +41,8 @@ impl RecentCorrections {
         if let Some(&Correction { until, .. }) = same.filter(|_| names_amount) {
             return Err(Rejection::CorrectionRepeated { requested: minor, until });
         }
-        if self.0.len() >= REMEMBERED_MAX {
-            self.0.remove(0);
+        if let Some(oldest) = self.0.first().filter(|_| self.0.len() >= REMEMBERED_MAX) {
+            return Err(Rejection::TooManyCorrections { until: oldest.until });
         }
         self.0.push(Correction { minor, until: now.plus_ms(REPEAT_MS) });
         Ok(())

@@ -30,6 +30,7 @@ impl Encode for Body {
             encode_numbered(7, &self.reviewed_at, encoder)?;
             encode_numbered(8, &self.has_restored_debt, encoder)?;
             encode_numbered(9, &self.corrections, encoder)?;
+            encode_numbered(10, &self.line.unlisted_purchases, encoder)?;
         }
         Ok(())
     }
@@ -72,6 +73,7 @@ impl<C> Decode<C> for Body {
             body.reviewed_at = decode_numbered(7, decoder)?;
             body.has_restored_debt = decode_numbered(8, decoder)?;
             body.corrections = decode_numbered(9, decoder)?;
+            body.line.unlisted_purchases = decode_numbered(10, decoder)?;
         }
         Ok(body)
     }

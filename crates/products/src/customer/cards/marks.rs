@@ -4,7 +4,7 @@
 //! because only a gateway has the number, and so its fingerprint under each secret.
 
 use bincode::{Decode, Encode};
-use ledger::{Feature, Present};
+use ledger::{Feature, Present, Rejection};
 
 use crate::customer::body::{Body, CARDS_MAX, Card};
 use crate::model::card::CardId;
@@ -38,11 +38,24 @@ impl Body {
         self.marks().any(|mark| mark.is_on(card, fingerprints))
     }
 
-    /// Whether a session may mark one more card. It stops well before the oldest mark is dropped,
-    /// so that it cannot push out the tenant's marks with its own.
+    /// Whether a session may mark one more card. It leaves room for the tenant's marks.
     #[must_use]
     pub fn has_room_for_mark(&self) -> bool {
         self.marks().count() < UNBOUND_MARKS_MAX - CARDS_MAX
+    }
+
+    /// Refuses a new mark that could not outlive its binding.
+    pub(in crate::customer) fn check_room_for_mark(
+        &self,
+        card: &Card,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let is_new = card.is_others && !self.is_marked(card.id, card.fingerprint.as_slice());
+        let is_full = self.marks().count() >= UNBOUND_MARKS_MAX;
+        if is_new && is_full && present.has(Feature::BoundedMemories) {
+            return Err(Rejection::TooManyCards);
+        }
+        Ok(())
     }
 
     fn marks(&self) -> impl Iterator<Item = Mark> {
@@ -53,7 +66,7 @@ impl Body {
     pub(in crate::customer) fn keep_mark(&mut self, card: CardId, present: Present<'_>) {
         let mark = self.card(card).and_then(Mark::of);
         self.unbound_marks.extend(mark.filter(|_| present.has(Feature::LastingCardMarks)));
-        if self.unbound_marks.len() > UNBOUND_MARKS_MAX {
+        if self.unbound_marks.len() > UNBOUND_MARKS_MAX && !present.has(Feature::BoundedMemories) {
             self.unbound_marks.remove(0);
         }
     }

@@ -79,6 +79,7 @@ impl Body {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         // No code is sent for a card that could not be bound.
+        self.check_room_for_mark(&card, present)?;
         bind(&mut self.clone(), card.clone())?;
         self.confirm_loosening(present)?;
         let (state, today) = (&mut self.card_state, BusinessDate::at(present.now));

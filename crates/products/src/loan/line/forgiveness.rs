@@ -7,14 +7,15 @@
 //! | --- | --- |
 //! | What the lender advanced on each upheld dispute | That purchase's refunds go to the lender first |
 //! | The sum of all other forgiven principal | So do the refunds of purchases from before it was forgiven |
-//! | The purchases since then | Their refunds are the borrower's in full |
+//! | The purchases since then, or their total price | Their refunds are the borrower's in full |
 //! | The goods from before a credit that the borrower keeps | The credit stays the borrower's while they are worth as much |
 //! | How much of each purchase has come back | It cannot come back again through a dispute |
 //!
-//! Whatever exceeds a bound is treated in the way that pays out less.
+//! A refund that may be of a later purchase is the borrower's, up to the total price of those that are not listed. If it was of an
+//! earlier one, the lender reclaims that much when the later ones come back.
 
 use bincode::{Decode, Encode};
-use ledger::Rejection;
+use ledger::{Feature, Rejection};
 
 use super::debts::{FUTURE, Kind};
 use super::disputes::{Bought, DISPUTE_DAYS, Dispute};
@@ -25,7 +26,7 @@ use crate::model::charge::REFUND_DAYS;
 /// Maximum refunded or upheld purchases that a line remembers.
 const RETURNS_MAX: usize = 32;
 
-/// Maximum purchases that a line remembers since the latest forgiveness.
+/// Maximum purchases that a line lists since the latest forgiveness.
 const LATER_MAX: usize = 64;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -148,14 +149,21 @@ impl Line {
     }
 
     /// Notes a new purchase, of which nothing has been forgiven.
-    pub fn note_purchase(&mut self, refunder: u128) {
-        if self.servicing.forgiveness.forgiven > 0 || self.later.spared > 0 {
-            let later = &mut self.servicing.forgiveness.later;
-            if later.len() >= LATER_MAX {
-                later.remove(0);
-            }
-            later.push(refunder);
+    pub fn note_purchase(&mut self, refunder: u128, price: u64) {
+        if self.servicing.forgiveness.forgiven == 0 && self.later.spared == 0 {
+            return;
         }
+        let keeps_total = self.has(Feature::BoundedMemories);
+        let later = &mut self.servicing.forgiveness.later;
+        if later.len() < LATER_MAX {
+            self.unlisted_purchases = 0;
+        } else if keeps_total {
+            self.unlisted_purchases = self.unlisted_purchases.saturating_add(price);
+            return;
+        } else {
+            later.remove(0);
+        }
+        later.push(refunder);
     }
 
     /// Notes that goods have come back, and returns what the lender reclaims of that `amount`. `rest` is its part beyond the
@@ -171,6 +179,10 @@ impl Line {
         if forgiveness.later.contains(&refunder) {
             return 0;
         }
+        let is_full = forgiveness.later.len() >= LATER_MAX;
+        let unlisted = if is_full { amount.min(self.unlisted_purchases) } else { 0 };
+        self.unlisted_purchases = self.unlisted_purchases.saturating_sub(unlisted);
+        let (amount, rest) = (amount.saturating_sub(unlisted), rest.saturating_sub(unlisted));
         later.credited_goods = later.credited_goods.saturating_sub(amount);
         let credits = later.credits.min(forgiveness.forgiven);
         let reclaimed = forgiveness.reclaim(refunder, rest, owed);

@@ -125,6 +125,8 @@ pub struct Line {
     servicing: servicing::Servicing,
     pub(crate) facts: facts::Facts,
     pub(crate) later: facts::LaterFacts,
+    /// The price of the purchases since a forgiveness that its full list could not take, less the refunds set against it.
+    pub(crate) unlisted_purchases: u64,
 }
 
 /// What a line allows. Only an active line lends; every line accepts repayments and refunds.
@@ -184,6 +186,7 @@ impl Line {
             servicing: servicing::Servicing::default(),
             facts: facts::Facts::default(),
             later: facts::LaterFacts::default(),
+            unlisted_purchases: 0,
         };
         line.apply(today, Operation::SetLimit(grant))
     }

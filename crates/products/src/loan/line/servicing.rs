@@ -127,7 +127,7 @@ impl Line {
             ..closed.servicing.clone()
         };
         self.facts.clone_from(&closed.facts);
-        self.later = closed.later;
+        (self.later, self.unlisted_purchases) = (closed.later, closed.unlisted_purchases);
         (self.facts.restructured_on, self.facts.given_up_on) = (None, None);
         if !closed.has(Feature::CreditServicing) {
             self.note_unknown_refunds(Some(closed.today));

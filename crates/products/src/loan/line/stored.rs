@@ -26,6 +26,7 @@ macro_rules! two_parts {
                     $($later: Default::default(),)+
                     facts: Default::default(),
                     later: Default::default(),
+                    unlisted_purchases: 0,
                 })
             }
         }

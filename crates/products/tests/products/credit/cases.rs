@@ -256,6 +256,42 @@ fn the_same_correction_applies_once_in_a_day() {
 }
 
 #[test]
+fn a_line_takes_no_more_corrections_than_it_remembers() {
+    let mut it = partly_repaid();
+    for minor in 1..=16 {
+        it.ask(&decide(Decision::Credit(minor))).unwrap();
+    }
+    assert_eq!(it.refused(&decide(Decision::Credit(17))), "TOO_MANY_CORRECTIONS");
+    assert_eq!(it.refused(&decide(Decision::Credit(1))), "CORRECTION_REPEATED");
+}
+
+#[test]
+fn every_purchase_after_a_credit_is_refunded_in_full() {
+    let mut it = at_level(LEVEL_6);
+    let forgiven = it.shop(40_000, None, true).unwrap();
+    it.ask(&decide(Decision::Credit(40_000))).unwrap();
+    let later: Vec<_> = (0..70).map(|_| it.shop(100, None, true).unwrap()).collect();
+    for bought in later {
+        it.refund(bought, 100).unwrap();
+        assert_eq!(it.gained(), 0);
+    }
+    assert_eq!(it.owes(), 0);
+    it.refund(forgiven, 40_000).unwrap();
+    assert_eq!((it.gained(), it.owes()), (0, 0));
+}
+
+#[test]
+fn a_refunded_purchase_that_the_line_has_forgotten_cannot_be_disputed() {
+    let mut it = at_level(LEVEL_6);
+    let all: Vec<_> = (0..33).map(|_| it.shop(1_000, None, true).unwrap()).collect();
+    it.buy(5_000);
+    for bought in &all {
+        it.refund(*bought, 1_000).unwrap();
+    }
+    assert_eq!(it.refused(&dispute(all[0], None)), "NOT_DISPUTABLE");
+}
+
+#[test]
 fn a_repayment_that_the_lender_and_the_bank_both_return_is_owed() {
     let mut it = borrower();
     it.buy(50_000);
@@ -332,4 +368,24 @@ fn a_draw_keeps_its_rate_while_the_bank_pays_it_out() {
     it.scene.bank_says(Word::Paid);
     it.reach("01-11");
     assert_eq!(it.owes(), 100_500);
+}
+
+#[test]
+fn a_products_amounts_are_converted_to_the_lines_currency() {
+    use ledger::Currency;
+    use products::tables::CreditProduct;
+    let mut it = at_level(LEVEL_6);
+    let from = super::midnight("01-20");
+    let table = ledger::directory::Record::Table(r#"{"scale_ppm": {"USD": 140000}}"#.into());
+    it.scene
+        .direct(ledger::directory::Name::Table("limit_currencies".into(), from), table)
+        .unwrap();
+    it.reach("01-21");
+    let directory = it.scene.groups[0].ledger.directory();
+    let amounts = |currency| {
+        let options = CreditProduct::in_currency(directory, "pay-later", currency, from).unwrap();
+        (options.tolerance, options.minimum_floor, options.exposure_cap)
+    };
+    assert_eq!(amounts(Currency::CNY), (1_000, 1_000, Some(20_000_000)));
+    assert_eq!(amounts(Currency::from_code("USD").unwrap()), (140, 140, Some(2_800_000)));
 }

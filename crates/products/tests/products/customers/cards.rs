@@ -133,6 +133,18 @@ fn a_session_runs_out_of_marks_before_the_oldest_is_dropped() {
 }
 
 #[test]
+fn an_account_takes_no_more_marks_than_it_remembers() {
+    let mut run = Run::new();
+    run.world.ledger.start_at_level(Feature::BoundedMemories.level()).unwrap();
+    for id in 100..164 {
+        run.act(&Action::Bind(card(id))).unwrap();
+        run.act(&Action::Unbind(CardId(id))).unwrap();
+    }
+    assert_eq!(run.act(&Action::Bind(card(164))).map(drop), Err(Rejection::TooManyCards));
+    run.act(&Action::Bind(card(100))).unwrap();
+}
+
+#[test]
 fn concurrent_guesses_are_counted_before_the_bank_answers() {
     let mut run = Run::upgraded();
     run.name(0, BankVerdict::Match).unwrap();

@@ -111,8 +111,9 @@ pub fn service_authorization(
 }
 
 #[must_use]
-pub fn funding_order(customer: &customer::Body) -> v1::FundingOrder {
-    let sources = customer.funding_order().iter().map(ToString::to_string).collect();
+pub fn funding_order(customer: &customer::Body, level: u32) -> v1::FundingOrder {
+    let needs_holder = ledger::Feature::VerifiedCollection.is_on_at(level);
+    let sources = customer.funding_order(needs_holder).iter().map(ToString::to_string).collect();
     v1::FundingOrder { account: account_name(customer.account), sources }
 }
 
