@@ -459,6 +459,9 @@ pub(crate) async fn open(
 ) -> anyhow::Result<()> {
     let request = Request::open_account(Currency::CNY).with_opening(money(opening)?.amount);
     let request = request.with_owner(format!("owner of {name}"));
+    // The borrowers' shops.
+    let request =
+        if name.starts_with('u') { request.with_metadata([("merchant", "true")]) } else { request };
     let request = if name == LARGE_MERCHANT { request.with_buckets(8) } else { request };
     let request = if name.starts_with(SIGNER) { request.with_protection(true) } else { request };
     let client = client.clone().with_timeout(Duration::from_secs(30));

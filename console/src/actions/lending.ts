@@ -145,8 +145,8 @@ const waive = (seen: Case, { owed }: CreditLine) =>
     hint: t('Cancels all unpaid penalties, fees and interest, or an amount of them.', '减免全部或指定金额的未还息费。'),
     isIrreversible: true,
     fields: { amount: { label: t('Amount', '金额'), kind: 'amount', isOptional: true } },
-    command: ({ amount }) => ['credit waive', amount ? [amount] : []],
-    request: ({ amount, reason }) => ['correct', { kind: 'waiver', amount: amount ? amountOf(amount, owed.currency) : undefined, reason }],
+    command: ({ amount }) => ['credit waive', [amount || '--all']],
+    request: ({ amount, reason }) => ['correct', { kind: 'waiver', ...(amount ? { amount: amountOf(amount, owed.currency) } : { all: true }), reason }],
   });
 
 const forgive = (seen: Case, { owed, written_off }: CreditLine) =>

@@ -17,6 +17,7 @@ const CASES = `
   printf '%s\\n' loan_id,account,principal,periods,model,start_date,paid_periods L-9,acc_debtor,2400,12,listed,2026-07-01,2 > cases.csv
   paycore credit import cases.csv --currency CNY --due-after-days 8
   paycore credit open acc_buyer --limit 5000 --decision D-9
+  paycore account set-metadata acc_store --metadata merchant=true
   paycore credit pay acc_buyer acc_store 1200
   for price in 300 40; do
     bought=$(paycore credit pay acc_buyer acc_store $price)

@@ -34,7 +34,7 @@ test('Phone: at 375 px no amount wraps or lies off the screen', async () => {
   const { resource: card } = await api(`${payer_account}/cards`, { bank: 'sim', number: '4111111111111111' });
   await api('repayments', { payer_account, card, amount: fen(123_456) });
   await shell('paycore credit open acc_magnate --limit 50000 --decision app-8');
-  await api(`${payer_account}/credit-lines/pay-later:pay`, { payee: merchant_account, amount: fen(3_456_789), instalments: { periods: 3 } });
+  await api(`${payer_account}/credit-lines/pay-later:pay`, { payee: 'acc_shop', amount: fen(3_456_789), instalments: { periods: 3 } });
   const [service] = (await api('services')).data;
   await api('service-orders', { service: service.name, out_order_no: 'P-375', risk_fund: fen(9_900) });
 

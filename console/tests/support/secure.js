@@ -112,7 +112,7 @@ export async function service(title, mode) {
 }
 
 export async function merchant(display_name, return_url) {
-  const { resource } = await api('accounts', { currency_code: 'CNY' });
+  const { resource } = await api('accounts', { currency_code: 'CNY', metadata: { merchant: 'true' } });
   await api(`${resource}/payee:set`, { display_name, return_url });
   return resource;
 }

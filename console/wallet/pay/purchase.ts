@@ -21,7 +21,7 @@ export async function purchase(payee: string, owner: Payee, amount: Money, sourc
   if (!line) await (card ? checkCardCap(amount) : checkBalance(amount));
   await checkAllowed(key ? 'printed_code' : payee.startsWith('paycore:') ? 'scanned_code' : 'payment', amount);
   if (!line) {
-    const body = { payee, amount, from_card: card?.name, memo: note || undefined };
+    const body = { payee, amount, from_card: card?.name, no_wait: card && true, memo: note || undefined };
     return { ...common, facts: [...facts, fee(amount), [t('Note', '转账说明'), note]], authorized, path: `${session.account}:pay`, body };
   }
 

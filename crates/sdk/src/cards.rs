@@ -68,6 +68,7 @@ impl CardRequest {
             entries: entries.collect(),
             from_card: from.map(|from| card_name(account, from)).unwrap_or_default(),
             password: String::new(),
+            replace: false,
         }))
     }
 
@@ -87,6 +88,15 @@ impl CardRequest {
         let (idempotency_key, name) = (crate::new_key(), card_name(account, card));
         let accounts = accounts.into_iter().map(account_name).collect();
         Self(Message::Share(v1::ShareCardReminderRequest { idempotency_key, name, accounts }))
+    }
+
+    /// With `true`, a plan drops the scheduled dates and the funding card that it leaves out. Otherwise that is refused.
+    #[must_use]
+    pub const fn replace(mut self, replaces: bool) -> Self {
+        if let Message::Plan(message) = &mut self.0 {
+            message.replace = replaces;
+        }
+        self
     }
 
     /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.

@@ -149,6 +149,7 @@ impl CustomerRequest {
             units_minor,
             or_card: or_card.map(|card| card_name(account, card)).unwrap_or_default(),
             password: String::new(),
+            replace: false,
         }))
     }
 
@@ -205,6 +206,7 @@ impl CustomerRequest {
             is_face_checked,
             owner: owner.into(),
             birth_date: birth_date.to_owned(),
+            replace: false,
         }))
     }
 
@@ -231,6 +233,26 @@ impl CustomerRequest {
         let (card, amount) = (card_name(account, card), Some(amount.into()));
         let message = v1::CreateWithdrawalRequest { card, amount, ..Default::default() };
         Self::fresh(Wanted::Withdraw(message))
+    }
+
+    /// With `true`, a top-up succeeds as soon as the bank is asked, and not once it has paid.
+    #[must_use]
+    pub const fn no_wait(mut self, no_wait: bool) -> Self {
+        if let Wanted::TopUp(message) = &mut self.wanted {
+            message.no_wait = no_wait;
+        }
+        self
+    }
+
+    /// With `true`, an autopay or an identity drops the settings and checks that it leaves out. Otherwise that is refused.
+    #[must_use]
+    pub const fn replace(mut self, replaces: bool) -> Self {
+        if let Wanted::Autopay(v1::SetAutopayRequest { replace, .. })
+        | Wanted::Identity(v1::SetCustomerIdentityRequest { replace, .. }) = &mut self.wanted
+        {
+            *replace = replaces;
+        }
+        self
     }
 
     /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.

@@ -64,10 +64,17 @@ impl NewEnvelope {
         Self { message }
     }
 
-    /// Funds the envelope from one of the sender's cards. It cannot be claimed until the bank has paid.
+    /// Funds the envelope from one of the sender's cards. The call then waits for the bank, and gets `PAYMENT_DECLINED` if it declines.
     #[must_use]
     pub fn from_card(mut self, card: CardId) -> Self {
         self.message.from_card = card.to_string();
+        self
+    }
+
+    /// With `true`, the call succeeds as soon as the bank is asked to debit the card, and not once it has paid.
+    #[must_use]
+    pub const fn no_wait(mut self, no_wait: bool) -> Self {
+        self.message.no_wait = no_wait;
         self
     }
 

@@ -35,6 +35,7 @@ impl PasswordRequest {
                 account: account_name(account),
                 old_password: old.unwrap_or_default().to_owned(),
                 new_password: new.unwrap_or_default().to_owned(),
+                reset: false,
             }),
         }
     }
@@ -49,6 +50,16 @@ impl PasswordRequest {
                 password: password.to_owned(),
             }),
         }
+    }
+
+    /// With `true`, an operator replaces or removes a password without the old one. That also ends the wallet's sessions, device
+    /// keys, authorizations, card autopays and plans.
+    #[must_use]
+    pub const fn reset(mut self, resets: bool) -> Self {
+        if let Wanted::Set(message) = &mut self.wanted {
+            message.reset = resets;
+        }
+        self
     }
 
     /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.

@@ -34,6 +34,7 @@ impl NewRepayment {
             amount: Some(amount.into()),
             from_card: String::new(),
             portion: write_portion(None).into(),
+            no_wait: false,
         };
         Self { message }
     }
@@ -42,6 +43,13 @@ impl NewRepayment {
     #[must_use]
     pub fn from_card(mut self, card: CardId) -> Self {
         self.message.from_card = card.to_string();
+        self
+    }
+
+    /// With `true`, the call succeeds as soon as the bank is asked to debit the card, and not once it has paid.
+    #[must_use]
+    pub const fn no_wait(mut self, no_wait: bool) -> Self {
+        self.message.no_wait = no_wait;
         self
     }
 

@@ -23,6 +23,9 @@ const PAYMENTS_MAX: usize = 65_536;
 /// The field number of the idempotency key in every write.
 const KEY_FIELD: u32 = 1;
 
+/// The field number of `no_wait`, which does not make it another payment.
+const NO_WAIT_FIELD: u32 = 77;
+
 const PAYING_METHODS: &str = include_str!("../../wire/proto/paying_methods.txt");
 
 /// A request that moves money under an invented key.
@@ -59,7 +62,7 @@ impl Payment {
             if number == KEY_FIELD {
                 // An invented key's tag and length take one byte each.
                 key = str::from_utf8(field.get(2..)?).unwrap_or_default();
-            } else {
+            } else if number != NO_WAIT_FIELD {
                 fingerprint = fingerprint.wrapping_add(hasher.hash_one(field));
             }
         }

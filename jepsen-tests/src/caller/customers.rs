@@ -145,7 +145,7 @@ async fn move_money(
     let amount = money(amount)?;
     let told = match route {
         Route::TopUp => {
-            let request = CustomerRequest::top_up((account, debit), amount);
+            let request = CustomerRequest::top_up((account, debit), amount).no_wait(true);
             client.change_customer(&request.with_key(key)).await
         }
         Route::Withdrawal => {
@@ -154,7 +154,7 @@ async fn move_money(
         }
         Route::CardToCard => {
             let new = NewRepayment::new(account, credit.to_string(), amount).from_card(debit);
-            client.send_repayment(&new.with_key(key)).await
+            client.send_repayment(&new.no_wait(true).with_key(key)).await
         }
     };
     if let Ok(Posted { repayment: Some(repayment), .. }) = &told {

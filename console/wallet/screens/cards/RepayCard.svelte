@@ -31,7 +31,7 @@
     sheet.open({
       title, amount, facts: [to(cardName(target)), from({ card: funding }), fee(amount, cost)],
       authorized: { payee: target.name, amount },
-      path: 'repayments', body: { payer_account: session.account, card: target.name, amount, portion, from_card: funding && idOf(funding.name) },
+      path: 'repayments', body: { payer_account: session.account, card: target.name, amount, portion, from_card: funding && idOf(funding.name), no_wait: funding && true },
       next: `/card/${id}`,
     });
   }

@@ -44,7 +44,7 @@ export async function repayment(line: string, card?: Card, part?: Money): Promis
     title: part ? t('Repay credit', '信用还款') : t('Repay everything', '全部结清'),
     ...(await priced(line, card, quoted, [[t('Disputed', '争议中'), disputed, t('Not due, but repaid too', '暂无需还，本次一并还清')]])),
     path: `${line}:${part ? 'repay' : 'pay-off'}`,
-    body: { card: card?.name, ...(part ? { amount: price } : { quoted: price }) },
+    body: { card: card?.name, no_wait: card && true, ...(part ? { amount: price } : { quoted: price }) },
     next: `/line/${idOf(line)}`,
   };
 }
@@ -60,7 +60,7 @@ export async function prepayment(id: string, card?: Card, part?: { amount: Money
     title: t('Repay early', '提前还款'),
     ...(await priced(line, card, quoted, rest)),
     path: `${line}/plans/${plan}:${part ? 'prepay' : 'settle'}`,
-    body: { card: card?.name, ...(part ?? { quoted: quoted.price }) },
+    body: { card: card?.name, no_wait: card && true, quoted: quoted.price, ...part },
     next: `/plan/${id}`,
   };
 }

@@ -43,7 +43,7 @@
       facts: [to(t('Whoever opens the link', '打开链接的人'), t(`Shares: ${count}`, `共 ${count} 个`)), from(source ?? {}), fee(amount)],
       authorized: { amount, kind: 'envelope', order_key: key },
       path: 'envelopes',
-      body: { sender_account: session.account, amount, share_count: count, split, greeting: greeting || usual, from_card: source?.card?.name },
+      body: { sender_account: session.account, amount, share_count: count, split, greeting: greeting || usual, from_card: source?.card?.name, no_wait: source?.card && true },
       next: '/envelope/{id}', skipsReceipt: true,
     });
   }

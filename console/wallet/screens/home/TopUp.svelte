@@ -18,7 +18,7 @@
     await checkAllowed('top_up', amount);
     sheet.open({
       title, amount, facts: [to(t('Your balance', '我的余额')), from({ card }), fee(amount)],
-      authorized: { payee: card.name, amount, kind: 'top_up' }, path: `${card.name}:top-up`, body: { amount }, next: '/',
+      authorized: { payee: card.name, amount, kind: 'top_up' }, path: `${card.name}:top-up`, body: { amount, no_wait: true }, next: '/',
     });
   }
 </script>

@@ -62,7 +62,7 @@
     await (source?.card ? checkCardCap(amount) : checkBalance(amount));
     sheet.open({
       title: t('Payment', '付款'), amount, facts: [await merchantOf(current), from(source ?? {}), fee(amount)],
-      path: `${current.name}:pay`, body: { source: source?.card ? idOf(source.card.name) : 'wallet' }, password: 'field', skipsReceipt: true, next: `/order/${id}`,
+      path: `${current.name}:pay`, body: { source: source?.card ? idOf(source.card.name) : 'wallet', no_wait: source?.card && true }, password: 'field', skipsReceipt: true, next: `/order/${id}`,
     });
   }
 </script>

@@ -1,9 +1,10 @@
-//! Waits for a bank's result, so that a command which uses a card succeeds only if the money has moved.
+//! Waits for a bank's result, so that a command which pays to a card succeeds only if the money has arrived. The gateway waits
+//! for a card's debit.
 
 use std::time::Duration;
 
 use app::exit::Failure;
-use client::{Freshness, RepaymentId, RepaymentState};
+use client::{Freshness, RepaymentState};
 use ledger::Rejection;
 
 use super::context::{CliContext, Sent, interrupted};
@@ -22,7 +23,7 @@ pub(super) enum Progress {
 pub(super) struct WaitArg {
     /// Succeed once a card's bank has been asked, instead of waiting up to --timeout for its result
     #[arg(long)]
-    no_wait: bool,
+    pub(super) no_wait: bool,
 }
 
 impl WaitArg {
@@ -33,15 +34,6 @@ impl WaitArg {
         context: &CliContext<'_>,
     ) -> Result<(), Failure> {
         let Some(id) = sent.posted.repayment else { return Ok(()) };
-        self.until_done(id, sent, context).await
-    }
-
-    pub(super) async fn until_done(
-        &self,
-        id: RepaymentId,
-        sent: &Sent,
-        context: &CliContext<'_>,
-    ) -> Result<(), Failure> {
         let look = async || {
             Ok(match sent.client.repayment(id, Freshness::Linearizable).await?.state {
                 RepaymentState::Unpaid | RepaymentState::UnderWay => Progress::Pending,

@@ -96,7 +96,7 @@ struct Bind {
     /// Label to refer to the card by
     #[arg(long, value_name = "TEXT", default_value = "")]
     label: String,
-    /// The card belongs to another person, which lowers the limit per repayment
+    /// The card belongs to another person. It is never debited, and has a lower limit per repayment
     #[arg(long)]
     others: bool,
     #[command(flatten)]
@@ -256,6 +256,9 @@ struct Identify {
     /// The account's owner, whose accounts share their limits and fee-free quota [default: the --owner that it was opened with]
     #[arg(long, value_name = "NAME")]
     owner: Option<String>,
+    /// Remove the checks that the customer has passed and the command leaves out
+    #[arg(long)]
+    replace: bool,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -358,7 +361,8 @@ fn set_identity(args: &Identify, context: &CliContext<'_>) -> Result<(), Failure
     let identity = Identity { class: args.class, is_name_checked, is_face_checked };
     let owner = args.owner.as_deref().unwrap_or_default();
     let born = args.born.as_deref().unwrap_or_default();
-    let request = CustomerRequest::identity_born(account, identity, owner, born);
+    let request =
+        CustomerRequest::identity_born(account, identity, owner, born).replace(args.replace);
     send("identified", &request, &args.key, context)
 }
 
@@ -410,8 +414,9 @@ fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
         ];
         omitted::check("the card's autopay", &flags)?;
     }
-    let (request, password) =
-        (CustomerRequest::autopay(card, schedule), args.password.read(context)?);
+    // The check above knows which flags were left out, and the gateway does not.
+    let request = CustomerRequest::autopay(card, schedule).replace(true);
+    let password = args.password.read(context)?;
     finish("scheduled", None, &args.key, context, async |client, key| {
         client.with_payment_password(&password).change_customer(&request.with_key(key)).await
     })
@@ -427,7 +432,7 @@ fn move_money(
     let currency = currency_of(context, account)?;
     let money = read_money(&args.amount, currency.code())?;
     let card = async { find(&context.connect().await?, account, &args.card).await };
-    let request = request((account, app::block_on(card)?), money);
+    let request = request((account, app::block_on(card)?), money).no_wait(args.wait.no_wait);
     let send = async |client: &Client, key: &str| {
         client.change_customer(&request.clone().with_key(key)).await
     };

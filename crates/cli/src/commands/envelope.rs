@@ -152,15 +152,10 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
             }
             None => new,
         };
+        let new = new.no_wait(args.wait.no_wait);
         let send =
             async |client: &Client, key: &str| client.send_envelope(&new.with_key(key)).await;
         let sent = context.send_new(currency, &args.key, send).await?;
-        if args.card.is_some() {
-            // The response names only the envelope. The card payment's id follows from the outcome.
-            let posted = ledger::Posted { transfer: sent.posted.transfer, at: sent.posted.at };
-            let payment = posted.made(ledger::AccountKind::Repayment, sender.slot());
-            args.wait.until_done(payment.into(), &sent, context).await?;
-        }
         context.screen().show(&Done::new("sent", &sent).with_amount(units(amount), currency))
     })
 }

@@ -35,9 +35,13 @@ struct Set {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Read the current password first, then the new one. Only operators can replace a password without it
+    /// Read the current password first, then the new one
     #[arg(long)]
     change: bool,
+    /// Replace or remove a password without the current one. That also ends the wallet's sessions, device keys, authorizations,
+    /// card autopays and plans. Operators only
+    #[arg(long, conflicts_with = "change")]
+    reset: bool,
     /// Remove the password, and read no new one
     #[arg(long)]
     remove: bool,
@@ -82,7 +86,8 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 return Err(Failure::usage("the new password is empty")
                     .with_hint("give 6 to 64 bytes, or pass --remove to remove the password"));
             }
-            let request = PasswordRequest::set(account, old.as_deref(), new.as_deref());
+            let request =
+                PasswordRequest::set(account, old.as_deref(), new.as_deref()).reset(args.reset);
             send("set", &request, &args.key, &context)
         }
         Command::Check(args) => {

@@ -56,7 +56,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     } else {
         context.payee(&args.payee)?
     };
-    let new = NewPayment::new(payer, payee, money);
+    let new = NewPayment::new(payer, payee, money).no_wait(args.wait.no_wait);
     let new = if args.confirmed { new.confirmed() } else { new };
     app::block_on(async {
         let new = match &args.card {
@@ -67,7 +67,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         };
         let pay = async |client: &Client, key: &str| client.pay(&new.with_key(key)).await;
         let sent = context.send_new(money.currency, &args.key, pay).await?;
-        args.wait.repayment(&sent, &context).await?;
         let done = Done::new("paid", &sent).with_amount(units(money.amount), money.currency);
         context.screen().show(&done)
     })

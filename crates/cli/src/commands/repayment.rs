@@ -262,6 +262,7 @@ fn pay(
             }
             None => new,
         };
+        let new = new.no_wait(args.wait.no_wait);
         let send =
             async |client: &Client, key: &str| client.send_repayment(&new.with_key(key)).await;
         let sent = context.send_new(money.currency, &args.key, send).await?;

@@ -9,6 +9,15 @@ use wire::proto::cluster::ReadReply;
 use super::{Reads, read};
 
 impl Reads {
+    pub(crate) async fn annotation_of_account(
+        &self,
+        tenant: TenantId,
+        id: ledger::AccountId,
+        deadline: Instant,
+    ) -> Result<Annotation, Status> {
+        Ok(self.annotated_account(tenant, id, super::ReadOptions::fresh(deadline)).await?.1)
+    }
+
     /// The annotation of each object of a shard, or an empty one. The caller has checked that the
     /// tenant may see the objects.
     pub(crate) async fn annotations(

@@ -157,6 +157,8 @@ impl Payments for Api {
     ) -> Result<Response<v1::Outcome>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let outcome = self.reads.outcome(grant.context(), grant.sender(), call.get_ref(), deadline);
-        outcome.await.map(Response::new)
+        self.with_card_result(&grant, call.get_ref(), outcome.await?, deadline)
+            .await
+            .map(Response::new)
     }
 }

@@ -155,7 +155,7 @@ impl Cards for Api {
         call: Request<v1::SetRepaymentPlanRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let asked = call.get_ref();
-        of_card(self.schedule_repayments(&call, &asked.name, &asked.password).await)
+        of_card(self.schedule_repayments(&call, &asked.name, &asked.password, asked.replace).await)
     }
 
     async fn cancel_repayment_plan(

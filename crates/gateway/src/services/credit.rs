@@ -1,9 +1,12 @@
 //! The `Credit` service. [`crate::auth`] restricts lending decisions to keys with the scope
 //! `lender` or `admin`.
 
+mod conversions;
 pub(super) mod reads;
+mod repayments;
 mod servicing;
 mod settlements;
+mod shops;
 
 use products::BusinessDate;
 use products::credit::order::History;
@@ -21,6 +24,7 @@ use self::reads::Reader;
 use crate::api::{Api, check_batch, refused, respond};
 use crate::auth::Grant;
 use crate::session::read_all;
+use crate::write::{Caller, WriteError};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -39,26 +43,39 @@ impl Api {
         password: &str,
     ) -> Result<(v1::Posted, LineId), Status> {
         let (grant, caller) = self.authorize_lender_or_tenant(call)?;
-        let mut intent = grant.read(call.get_ref()).map_err(refused)?;
+        self.write_line(&grant, call.get_ref(), name, password, caller).await
+    }
+
+    async fn write_line(
+        &self,
+        grant: &Grant,
+        asked: &impl ToIntent,
+        name: &str,
+        password: &str,
+        caller: Caller,
+    ) -> Result<(v1::Posted, LineId), Status> {
+        let mut intent = grant.read(asked).map_err(refused)?;
         let line = LineId::within(name, grant.context()).map_err(refused)?;
-        self.require_quote(&grant, &intent, caller.deadline).await?;
+        self.require_quote(grant, &intent, caller.deadline).await?;
+        self.require_charge(grant, &intent, caller.deadline).await?;
         self.writer.guard_sources(&mut intent, &caller).await?;
-        let posted =
-            self.write_with_consent(&grant, intent, line.account, password, caller).await?;
+        let posted = self.write_with_consent(grant, intent, line.account, password, caller).await?;
         Ok((posted, line))
     }
 }
 
 impl Api {
     /// Links the borrowers of a batch's new lines, and the payees that may be a borrower's own. Checks its level too.
+    /// Returns the purchases that may not be sent, with their places.
     async fn prepare_batch(
         &self,
         grant: &Grant,
         operations: &[v1::CreditOperation],
         deadline: runtime::Instant,
-    ) -> Result<(), Status> {
-        let mut borrowers = Vec::new();
-        for request in operations.iter().filter_map(|it| it.request.as_ref()) {
+    ) -> Result<Vec<(usize, WriteError)>, Status> {
+        let (mut borrowers, mut stopped) = (Vec::new(), Vec::new());
+        for (place, operation) in operations.iter().enumerate() {
+            let Some(request) = &operation.request else { continue };
             if let Operation::Open(open) = request {
                 borrowers.push(&open.account);
             } else if let Operation::Correct(correction) = request {
@@ -71,13 +88,22 @@ impl Api {
                 && let Ok(intent) = grant.read(pay_off)
             {
                 self.require_quote(grant, &intent, deadline).await?;
+            } else if let Operation::Prepay(prepay) = request {
+                self.check_prepayment(grant, prepay, deadline).await?;
+            } else if let Operation::Convert(convert) = request
+                && let Ok(intent) = grant.read(convert)
+            {
+                self.require_charge(grant, &intent, deadline).await?;
             } else if let Operation::Pay(pay) = request
                 && let Ok(new) = credit::new_purchase(pay, grant.context(), self.tariff)
             {
                 self.link_payee(grant, new.payer, new.payee(), None, deadline).await?;
+                let refusal = self.check_shop(grant, &new, deadline).await.err();
+                stopped.extend(refusal.map(|why| (place, why)));
             }
         }
-        self.link_named_owners(grant, borrowers, deadline).await
+        self.link_named_owners(grant, borrowers, deadline).await?;
+        Ok(stopped)
     }
 }
 
@@ -137,6 +163,7 @@ impl Credit for Api {
         let line = LineId::read(&asked.name, grant.context()).map_err(refused)?;
         let mut new = credit::new_purchase(asked, grant.context(), self.tariff).map_err(refused)?;
         new.order.pay = grant.allow(new.order.pay).map_err(refused)?;
+        self.check_shop(&grant, &new, caller.deadline).await?;
         let make = new.order.make.as_ref();
         self.link_payee(&grant, line.account, new.payee(), make, caller.deadline).await?;
         let posted = self.make_payment(&grant, &asked.idempotency_key, new, caller).await?;
@@ -155,7 +182,8 @@ impl Credit for Api {
     }
 
     async fn repay_credit(&self, call: Request<v1::RepayCreditRequest>) -> Reply<v1::Posted> {
-        self.start_activity(&call, &call.get_ref().name).await
+        let (grant, caller) = self.authorize_lender_or_tenant(&call)?;
+        self.repay_line(&grant, call.get_ref(), caller).await
     }
 
     async fn bounce_credit_repayment(
@@ -175,14 +203,17 @@ impl Credit for Api {
         &self,
         call: Request<v1::SettleCreditPlanRequest>,
     ) -> Reply<v1::Posted> {
-        self.start_activity(&call, &call.get_ref().name).await
+        let (grant, caller) = self.authorize_lender_or_tenant(&call)?;
+        self.repay_line(&grant, call.get_ref(), caller).await
     }
 
     async fn prepay_credit_plan(
         &self,
         call: Request<v1::PrepayCreditPlanRequest>,
     ) -> Reply<v1::Posted> {
-        self.start_activity(&call, &call.get_ref().name).await
+        let (grant, caller) = self.authorize_lender_or_tenant(&call)?;
+        self.check_prepayment(&grant, call.get_ref(), caller.deadline).await?;
+        self.repay_line(&grant, call.get_ref(), caller).await
     }
 
     async fn restructure_credit(
@@ -215,10 +246,18 @@ impl Credit for Api {
         let unknown = UnknownItems::take(&mut call, |batch| &mut batch.operations);
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
-        self.prepare_batch(&grant, &operations, caller.deadline).await?;
+        let deadline = caller.deadline;
+        let stopped = self.prepare_batch(&grant, &operations, deadline).await?;
+        let awaited = operations.iter().map(|it| repayments::awaited_line(&grant, it)).collect();
         let mut requests: Vec<_> = read_all(&grant, operations).collect();
+        for (place, why) in stopped {
+            if let Some(request) = requests.get_mut(place).filter(|it| it.is_ok()) {
+                *request = Err(why.into());
+            }
+        }
         self.writer.guard_batch(&mut requests, &caller).await;
         let mut outcomes = self.writer.write_batch(requests, None, caller).await?;
+        self.await_cards(&grant, awaited, &mut outcomes, deadline).await;
         unknown.explain(&mut outcomes);
         Ok(Response::new(v1::SubmitCreditBatchResponse { outcomes }))
     }

@@ -98,10 +98,14 @@ impl Api {
         call: &Request<impl ToIntent>,
         name: &str,
         password: &str,
+        replaces: bool,
     ) -> Written {
         let (grant, caller) = self.authorize_write(call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         let (account, _) = named_card("name", name, grant.context()).map_err(refused)?;
+        if !replaces {
+            self.check_nothing_omitted(&grant, &intent, caller.deadline).await?;
+        }
         self.write_with_consent(&grant, intent, account, password, caller).await
     }
 
@@ -208,7 +212,7 @@ impl Customers for Api {
         call: Request<v1::SetAutopayRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let asked = call.get_ref();
-        respond(self.schedule_repayments(&call, &asked.name, &asked.password).await)
+        respond(self.schedule_repayments(&call, &asked.name, &asked.password, asked.replace).await)
     }
 
     async fn stop_autopay(
@@ -254,6 +258,9 @@ impl Customers for Api {
             }
         }
         let mut intent = grant.read(asked).map_err(refused)?;
+        if !asked.replace {
+            self.check_nothing_omitted(&grant, &intent, caller.deadline).await?;
+        }
         if asked.owner.is_empty() || !asked.birth_date.is_empty() {
             self.link_named_owners(&grant, [&asked.account], caller.deadline).await?;
         }

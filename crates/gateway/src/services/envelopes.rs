@@ -43,7 +43,11 @@ impl Api {
         if let Some(payer) = local.pay.payer.filter(|_| asked.is_within_limits) {
             Box::pin(self.ensure_customer(grant, &asked.idempotency_key, payer, &caller)).await?;
         }
-        self.writer.send_envelope(local, on, caller).await
+        let waits = !asked.from_card.is_empty() && !asked.no_wait;
+        let (payer, deadline) = (local.pay.payer.filter(|_| waits), caller.deadline);
+        let posted = self.writer.send_envelope(local, on, caller).await?;
+        let Some(payer) = payer else { return Ok(posted) };
+        Ok(self.await_card(grant.tenant, payer, posted, deadline).await?)
     }
 }
 

@@ -7,6 +7,7 @@ use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::lending::{self, LineWork, LoanImport};
 use wire::convert::{Refusal, ToIntent, bookmark_id, invalid};
+use wire::limits::PAGE_SIZE_MAX;
 use wire::lists::{AppealedScores, LinesWithWork, Page};
 use wire::proto::v1::lending_server::Lending;
 use wire::proto::v1::{self, LendingWorkKind};
@@ -28,10 +29,23 @@ impl Lending for Api {
     ) -> Reply<v1::GetPortfolioResponse> {
         let (grant, caller) = self.authorize_read(&call)?;
         let now = self.now(caller.deadline).await?;
-        let Page { rows, next_page_token, .. } =
-            self.reads.list_at(now, grant.context(), call.get_ref(), caller.deadline).await?;
-        let rows = lending::sum_by_product(rows);
-        Ok(Response::new(v1::GetPortfolioResponse { rows, next_page_token }))
+        let mut query = call.into_inner().query.unwrap_or_default();
+        // The sums of a page look like the whole report, so only a caller that pages gets them.
+        let is_paged = query.page_size != 0 || !query.page_token.is_empty();
+        if !is_paged {
+            query.page_size = PAGE_SIZE_MAX.cast_signed();
+        }
+        let mut sums = Vec::new();
+        loop {
+            let asked = v1::GetPortfolioRequest { query: Some(query.clone()) };
+            let Page { rows, next_page_token, .. } =
+                self.reads.list_at(now, grant.context(), &asked, caller.deadline).await?;
+            sums = lending::sum_by_product(sums.into_iter().chain(rows));
+            if is_paged || next_page_token.is_empty() {
+                return Ok(Response::new(v1::GetPortfolioResponse { rows: sums, next_page_token }));
+            }
+            query.page_token = next_page_token;
+        }
     }
 
     async fn list_lending_work(

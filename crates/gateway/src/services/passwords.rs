@@ -150,7 +150,7 @@ fn requests(
 }
 
 impl Api {
-    /// Sets a payment password. An operator does not need the current one.
+    /// Sets a payment password. An operator's reset does not need the current one.
     pub(crate) async fn set_password(
         &self,
         grant: &Grant,
@@ -209,6 +209,10 @@ impl Api {
         let deadline = caller.deadline;
         if olds != [None] || !self.replaces_password(owner, &news, deadline).await? {
             return Ok(self.ask_once(changes, caller).await?);
+        }
+        if !asked.reset {
+            let why = "missing, and the account has a password; send it (--change), or set `reset` (--reset), which also ends the wallet's sessions, authorizations, card autopays and plans";
+            return Err(refused(Refusal::field("old_password", why)));
         }
         // A thief may have authorized a service. The first pass is what a retry repeats, and the second ends what was given meanwhile.
         Box::pin(self.withdraw_services(grant, owner.account, deadline)).await?;
@@ -312,7 +316,7 @@ impl Api {
     }
 
     /// Whether a request would replay, and so leave a consent unused.
-    async fn is_answered(
+    pub(super) async fn is_answered(
         &self,
         grant: &Grant,
         request: &Request,

@@ -86,7 +86,12 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let new = new_payment(asked, grant.context(), self.tariff).map_err(refused)?;
-        self.make_payment(grant, &asked.idempotency_key, new, caller).await
+        let (payer, deadline) = (new.payer, caller.deadline);
+        let posted = self.make_payment(grant, &asked.idempotency_key, new, caller).await?;
+        if asked.from_card.is_empty() || asked.no_wait {
+            return Ok(posted);
+        }
+        self.await_card(grant.tenant, payer, posted, deadline).await
     }
 
     /// Makes a payment from a wallet, a card or a credit line.

@@ -1,7 +1,7 @@
 //! The `Repayments` service: card repayments, top-ups, withdrawals and bank reconciliation.
 
 use ledger::{OrderId, Rejection, TenantId};
-use products::repayment::Bank;
+use products::repayment::{Bank, Body};
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::{
@@ -43,7 +43,23 @@ impl Api {
             Some(payer) => Sign::Created(vec![derived_repayment(tenant, key, payer)]),
             None => Sign::RepaidBoundCard,
         };
-        Ok(self.writer.make_and_pay_once(new, sign, caller).await?)
+        let (waits, deadline) = (!asked.from_card.is_empty() && !asked.no_wait, caller.deadline);
+        let posted = self.writer.make_and_pay_once(new, sign, caller).await?;
+        let Some(payer) = bound_payer.filter(|_| waits) else { return Ok(posted) };
+        self.await_card(tenant, payer, posted, deadline).await
+    }
+
+    pub(crate) async fn top_up(
+        &self,
+        grant: &Grant,
+        asked: &v1::CreateTopUpRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        let intent = grant.read(asked).map_err(refused)?;
+        let (payer, deadline) = (intent.payer.filter(|_| !asked.no_wait), caller.deadline);
+        let posted = self.writer.write(Ok(intent), caller).await?;
+        let Some(payer) = payer else { return Ok(posted) };
+        self.await_card(grant.tenant, payer, posted, deadline).await
     }
 
     /// Records a bank's result that the operator obtained manually.
@@ -55,12 +71,35 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let deadline = caller.deadline;
+        self.check_side(grant, asked, deadline).await?;
         let heard =
             self.writer.write(grant.read(asked).map(|it| grant.attribute(it)), caller).await?;
         if asked.verdict() == v1::BankVerdict::Paid {
             self.book_if_late(grant, asked, deadline).await?;
         }
         Ok(heard)
+    }
+
+    /// The ledger would ignore a verdict about a side that has no card.
+    async fn check_side(
+        &self,
+        grant: &Grant,
+        asked: &v1::ResolveRepaymentRequest,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let Ok(id) = repayment_id("name", &asked.name) else { return Ok(()) };
+        let found = self.reads.own_order(grant.tenant, id.order(), ReadOptions::fresh(deadline));
+        let Some(Body { terms, course: Some(_), .. }) = found.await?.as_ref().map(Body::of) else {
+            return Ok(());
+        };
+        let why = match (asked.is_funding, &terms.from, &terms.to) {
+            (true, None, _) => "is set, but no card funds this repayment; leave it out",
+            (false, _, None) => {
+                "is not set, but this payment only debits a card; set it (--funding)"
+            }
+            (true, Some(_), _) | (false, _, Some(_)) => return Ok(()),
+        };
+        Err(refused(Refusal::field("is_funding", why)))
     }
 
     /// Books a payment that a bank made without a request.
@@ -232,7 +271,9 @@ impl Repayments for Api {
         &self,
         call: Request<v1::CreateTopUpRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let (grant, caller) = self.authorize_write(&call)?;
+        self.router.take_turn(grant.tenant, group_commit::Priority::Payment).await?;
+        self.top_up(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
     async fn create_withdrawal(

@@ -54,10 +54,17 @@ impl Api {
         id: AccountId,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let request = |account, query| v1::ListServiceAuthorizationsRequest { query, account };
-        let (services, _) = self.rows_beside(id, grant.context(), request, deadline).await?;
-        let name = convert::account_name(id);
-        for granted in services.into_iter().filter(|it| it.account == name && it.authorized) {
+        let (name, context) = (convert::account_name(id), grant.context());
+        let (mut services, mut next) = (Vec::new(), Some(String::new()));
+        while let Some(page_token) = next {
+            let query = Some(v1::ListQuery { page_token, ..Default::default() });
+            let request =
+                v1::ListServiceAuthorizationsRequest { query, account: Some(name.clone()) };
+            let page = self.reads.list_beside(Some(id), context, &request, deadline).await?;
+            services.extend(page.rows.into_iter().filter(|it| it.account == name && it.authorized));
+            next = Some(page.next_page_token).filter(|token| !token.is_empty());
+        }
+        for granted in services {
             let at = granted.authorize_time.unwrap_or_default();
             let withdrawal = v1::WithdrawServiceAuthorizationRequest {
                 idempotency_key: format!("password reset/{}.{}", at.seconds, at.nanos),
@@ -168,7 +175,7 @@ impl Security for Api {
             risk_decisions: self.risk_decisions(&account, deadline).await?,
             service_authorizations: services,
             has_more_service_authorizations: has_more,
-            funding_order: convert::funding_order(&body).sources,
+            funding_order: convert::funding_order(&body, self.reads.known_level()).sources,
             credit_autopays: self.credit_autopays(id, context, deadline).await?,
         }))
     }

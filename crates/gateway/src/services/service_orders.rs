@@ -4,14 +4,17 @@ use access::TokenKind;
 use ledger::{Command, Order, OrderId, Rejection, Time};
 use products::customer;
 use products::service::{self, Admit};
-use products::service_order::{Terms, authorization, authorization_id};
+use products::service_order::{self, Terms, authorization, authorization_id};
 use tonic::{Code, Request, Response, Status};
-use wire::convert::{self, Intent, KnownService, ServiceOrderId, named_account, named_service};
+use wire::convert::{
+    self, Intent, KnownService, Refusal, ServiceOrderId, named_account, named_service,
+};
 use wire::lists::Page;
 use wire::proto::v1;
 use wire::proto::v1::service_orders_server::ServiceOrders;
 use wire::status;
 
+use super::omissions::check_amount_or_all;
 use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
 use crate::reads::ReadOptions;
@@ -123,6 +126,42 @@ impl Api {
         }
     }
 
+    async fn has_unpaid_default(
+        &self,
+        grant: &Grant,
+        name: &str,
+        caller: &Caller,
+    ) -> Result<bool, Status> {
+        let id = convert::service_order_id("name", name).map_err(refused)?;
+        let found = self.order_if_any(grant, id.order(), caller).await?;
+        let open = found
+            .and_then(|(order, _)| service_order::Body::read(&order))
+            .filter(|it| it.ended_at.is_none());
+        Ok(open.and_then(|it| it.collection).is_some_and(|it| it.is_defaulted))
+    }
+
+    async fn pay_by_hand(
+        &self,
+        grant: &Grant,
+        asked: &v1::PayServiceOrderRequest,
+        caller: Caller,
+    ) -> Answer<v1::Posted> {
+        let intent = grant.read(asked).map_err(refused)?;
+        if !asked.password.is_empty() || caller.signature.is_some() {
+            let id = convert::service_order_id("name", &asked.name).map_err(refused)?;
+            let order = self.service_order(grant, id, &caller).await?;
+            if order.state() == v1::ServiceOrderState::Completed {
+                let check = v1::CheckPasswordRequest {
+                    idempotency_key: asked.idempotency_key.clone(),
+                    account: order.customer_account,
+                    password: asked.password.clone(),
+                };
+                return self.with_consent(grant, intent, check, caller).await;
+            }
+        }
+        respond(self.writer.write(Ok(intent), caller).await)
+    }
+
     /// Sends a request that needs the customer's record, and the password if there is one.
     async fn with_consent(
         &self,
@@ -204,7 +243,9 @@ impl ServiceOrders for Api {
         let intent = if grant.token_kind() == Some(TokenKind::Session) {
             convert::request_return(call.get_ref(), grant.context())
         } else {
-            grant.read(call.get_ref())
+            let asked = call.get_ref();
+            check_amount_or_all("amount_minor", asked.amount_minor.is_some(), asked.all)?;
+            grant.read(asked)
         };
         respond(self.writer.write(intent, caller).await)
     }
@@ -213,14 +254,28 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::SyncServiceOrderRequest>,
     ) -> Answer<v1::Posted> {
-        self.one(call).await
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
+        let intent = grant.read(asked).map_err(refused)?;
+        if asked.paid_time.is_none()
+            && self.has_unpaid_default(&grant, &asked.name, &caller).await?
+        {
+            let why = "missing, and the order has defaulted; send when the customer paid (--paid-at), which decides whether the default stands";
+            return Err(refused(Refusal::field("paid_time", why)));
+        }
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn collect_service_order(
         &self,
         call: Request<v1::CollectServiceOrderRequest>,
     ) -> Answer<v1::Posted> {
-        self.one(call).await
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
+        let deadline = caller.deadline;
+        let posted = self.writer.write(grant.read(asked), caller).await?;
+        if asked.no_wait {
+            return Ok(Response::new(posted));
+        }
+        self.await_collection(grant.tenant, &asked.name, posted, deadline).await.map(Response::new)
     }
 
     async fn pay_service_order(
@@ -228,21 +283,14 @@ impl ServiceOrders for Api {
         call: Request<v1::PayServiceOrderRequest>,
     ) -> Answer<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
-        let intent = grant.read(&asked).map_err(refused)?;
-        let v1::PayServiceOrderRequest { idempotency_key, name, password, .. } = asked;
-        if !password.is_empty() || caller.signature.is_some() {
-            let id = convert::service_order_id("name", &name).map_err(refused)?;
-            let order = self.service_order(&grant, id, &caller).await?;
-            if order.state() == v1::ServiceOrderState::Completed {
-                let check = v1::CheckPasswordRequest {
-                    idempotency_key,
-                    account: order.customer_account,
-                    password,
-                };
-                return self.with_consent(&grant, intent, check, caller).await;
-            }
+        let deadline = caller.deadline;
+        let paid = self.pay_by_hand(&grant, &asked, caller).await?;
+        // The ledger itself waits for the wallet and for credit.
+        if asked.no_wait || !asked.source.contains("card_") {
+            return Ok(paid);
         }
-        respond(self.writer.write(Ok(intent), caller).await)
+        let posted = paid.into_inner();
+        self.await_collection(grant.tenant, &asked.name, posted, deadline).await.map(Response::new)
     }
 
     async fn get_service_order(
@@ -355,6 +403,6 @@ impl ServiceOrders for Api {
             self.currency_of(&grant, name, &caller).await?;
             customer::Body::new(account)
         };
-        Ok(Response::new(convert::funding_order(&body)))
+        Ok(Response::new(convert::funding_order(&body, self.reads.known_level())))
     }
 }

@@ -62,6 +62,7 @@ impl Device {
             account: wallet.to_string(),
             old_password: String::new(),
             new_password: password.to_owned(),
+            reset: false,
         };
         call::<v1::Posted>(lane, "Customers/SetPassword", &set).await?;
 

@@ -8,7 +8,9 @@ use app::context::{self, Aliases};
 use app::exit::Failure;
 use app::output::Screen;
 use client::service_orders::ServiceOrderState;
-use client::{AccountId, AliasState, Client, Error, PasswordRequest, SetPayeeRequest};
+use client::{
+    AccountId, AliasState, Client, Error, MetadataUpdate, PasswordRequest, SetPayeeRequest,
+};
 
 use super::biller;
 use super::history::{self, Customer, WAITING_ORDER};
@@ -89,6 +91,9 @@ async fn open_all(client: &Client) -> Result<Vec<(&'static str, AccountId)>, Err
         Box::pin(history::write(client, shop, [a, b, c])).await
     });
     let shop = Box::pin(shop).await?;
+    for alias in [SHOP, "acc_shop"] {
+        mark_as_shop(client, alias).await?;
+    }
     // Protection comes last, because each payment would then cost a password hash.
     let [a, b, c] = CUSTOMERS.map(|(alias, _)| {
         Box::pin(open_account(client, alias, OPENING, async |id| {
@@ -118,6 +123,19 @@ async fn set_handles(client: &Client, wallets: [AccountId; 3]) -> Result<(), Err
         }
     }
     Ok(())
+}
+
+/// Lets credit pay an account.
+async fn mark_as_shop(client: &Client, alias: &str) -> Result<(), Error> {
+    let mark = async {
+        let update = MetadataUpdate::new(client.alias(alias).await?, [("merchant", "true")]);
+        client.set_account_metadata(&update.with_key(key("shop"))).await
+    };
+    match mark.await {
+        // The user may have closed the account, or changed its alias or its metadata.
+        Ok(_) | Err(Error::Rejected { .. } | Error::Refused { .. }) => Ok(()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Gives an account a display name, unless it has one.

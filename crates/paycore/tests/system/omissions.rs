@@ -30,6 +30,16 @@ fn a_command_must_say_what_it_removes_or_sets() {
 }
 
 #[test]
+fn an_identity_keeps_its_checks() {
+    let cluster = Cluster::shared_tenant();
+    let account = open(&cluster, "");
+    let identify = |flags: &str| format!("customer identity {account} {flags}");
+    cluster.json(&identify("--class 3 --name-checked --face-checked"));
+    assert_fails(&cluster, &identify("--class 2 --name-checked"), "face has been checked");
+    cluster.json(&identify("--class 2 --name-checked --replace"));
+}
+
+#[test]
 fn an_earlier_day_reopens_the_books_only_on_request() {
     let cluster = Cluster::shared_tenant();
     let january = "period --close-through 2024-01-31";

@@ -197,7 +197,7 @@ fn a_mandate_for_bills_is_judged() {
 fn credit_is_judged_when_it_is_spent_or_repaid_from_a_card() {
     let cluster = cluster("hold");
     cluster.json("account open --currency CNY --opening 1.00 --alias me");
-    cluster.json("account open --currency CNY --alias shop");
+    cluster.json("account open --currency CNY --alias shop --metadata merchant=true");
     cluster.json("credit open me --limit 1000 --decision app-1");
     for (operation, code) in [
         ("pay me shop 0.03", "RISK_DENIED"),

@@ -140,7 +140,7 @@ fn a_password_secret_is_retired_and_never_dropped() {
     let lost = format!("{}lost = [{old:?}]\n", STEPS[3]);
     cluster.edit_topology("cluster.toml", &[(STEPS[3], &lost)]);
     restart(&mut cluster);
-    assert!(succeeds(&cluster, &format!("password set {account}"), "246801\n"));
+    assert!(succeeds(&cluster, &format!("password set {account} --reset"), "246801\n"));
     assert!(succeeds(&cluster, &check, "246801\n"));
 }
 

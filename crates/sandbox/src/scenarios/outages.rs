@@ -25,7 +25,7 @@ pub(super) async fn bank_response_lost(session: &mut Session) -> Result<()> {
 async fn pay_by_card(session: &mut Session, loss: Loss) -> Result<()> {
     let Checkout { customer, charge, .. } = Checkout::unpaid(session, FUNDS).await?;
     let card = bind_card(&session.api, &customer).await?;
-    let body = json!({"payee": charge, "from_card": card, "amount": fen(PRICE)});
+    let body = json!({"payee": charge, "from_card": card, "amount": fen(PRICE), "no_wait": true});
     await_bank_call(session, loss, &Write::new(format!("{customer}:pay"), body)).await?;
     ensure!(
         session.find(&charge, "charge.paid").await?.is_empty(),

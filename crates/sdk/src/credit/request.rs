@@ -184,6 +184,7 @@ impl CreditRequest {
             name: line.borrow().plan_name(plan),
             card: card_id(card),
             quoted: quoted.map(Into::into),
+            no_wait: false,
         }))
     }
 
@@ -254,6 +255,26 @@ impl CreditRequest {
     pub fn lower_payment(mut self) -> Self {
         if let Request::Prepay(request) = &mut self.0 {
             request.lower_payment = true;
+        }
+        self
+    }
+
+    /// Refuses a prepayment above this quoted price. A product that charges for repaying early needs it.
+    pub fn at_most(mut self, quoted: Option<Money>) -> Self {
+        if let Request::Prepay(request) = &mut self.0 {
+            request.quoted = quoted.map(Into::into);
+        }
+        self
+    }
+
+    /// With `true`, a repayment by card succeeds as soon as the bank is asked, and not once it has paid.
+    pub const fn no_wait(mut self, skips_wait: bool) -> Self {
+        if let Request::Repay(v1::RepayCreditRequest { no_wait, .. })
+        | Request::Settle(v1::SettleCreditPlanRequest { no_wait, .. })
+        | Request::Prepay(v1::PrepayCreditPlanRequest { no_wait, .. })
+        | Request::PayOff(v1::PayOffCreditRequest { no_wait, .. }) = &mut self.0
+        {
+            *no_wait = skips_wait;
         }
         self
     }

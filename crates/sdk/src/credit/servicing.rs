@@ -22,6 +22,7 @@ impl CreditRequest {
             name: line.borrow().to_string(),
             card: card_id(card),
             quoted: quoted.map(Into::into),
+            no_wait: false,
         }))
     }
 
@@ -116,6 +117,7 @@ impl CreditRequest {
             idempotency_key: invented_key(),
             name: line.to_string(),
             kind: kind.into(),
+            all: kind == CreditCorrection::Waiver && amount.is_none(),
             amount: amount.map(Into::into),
             reason: reason.to_owned(),
         }))
@@ -154,6 +156,7 @@ impl PurchaseRefund {
         Self(v1::RefundCreditPurchaseRequest {
             idempotency_key: invented_key(),
             transfer: transfer_name(purchase),
+            all: amount.is_none(),
             amount: amount.map(Into::into),
         })
     }

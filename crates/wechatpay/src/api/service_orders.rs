@@ -128,7 +128,8 @@ pub(crate) async fn modify(call: Call) -> Result<Reply> {
 pub(crate) async fn collect(call: Call) -> Result<Reply> {
     let found = named(&call, &call.path).await?;
     let name = found.order.name.clone();
-    let request = v1::CollectServiceOrderRequest { idempotency_key: new_key(), name };
+    let request =
+        v1::CollectServiceOrderRequest { idempotency_key: new_key(), name, no_wait: true };
     let sent = call.merchant.client.service_order_call(&request).await;
     reply(&call.merchant, &found, sent, |now| !now.order.charge.is_empty()).await
 }

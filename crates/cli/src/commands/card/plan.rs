@@ -67,21 +67,15 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     {
         let scheduled =
             old.plan.iter().filter(|it| matches!(it.state, PlanEntryState::Scheduled(_)));
-        let times: Vec<_> = scheduled.map(|entry| entry.at).collect();
-        let dates = times.iter().map(|at| BusinessDate::at(*at));
-        let unlisted = dates.filter(|date| args.entries.iter().all(|(listed, _)| listed != date));
-        check_none_omitted("the card's plan also has repayments on", unlisted)?;
-        let is_moved = times.iter().any(|at| *at != BusinessDate::at(*at).start().plus_ms(ms));
-        let flags = [
-            ("--at", args.at == AT_DEFAULT && is_moved),
-            ("--from", from.is_none() && old.plan_from.is_some() && !times.is_empty()),
-        ];
-        omitted::check("the card's plan", &flags)?;
+        let mut times = scheduled.map(|entry| entry.at);
+        let is_moved = times.any(|at| at != BusinessDate::at(at).start().plus_ms(ms));
+        omitted::check("the card's plan", &[("--at", args.at == AT_DEFAULT && is_moved)])?;
     }
     let entries = args.entries.iter().map(|(date, amount)| {
         read_money(amount, currency.code()).map(|amount| (date.start().plus_ms(ms), amount))
     });
     let request = CardRequest::plan((account, card), entries.collect::<Result<Vec<_>, _>>()?, from);
+    let request = request.replace(args.replace);
     let password = args.password.read(context)?;
     super::finish("planned", Some(currency), &args.one.key, context, async |client, key| {
         client.with_payment_password(&password).change_card(&request.with_key(key)).await

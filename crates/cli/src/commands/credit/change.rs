@@ -107,7 +107,7 @@ pub(super) enum Command {
         /// Convert this much of the unbilled purchases instead of the bill
         #[arg(long, value_name = "AMOUNT")]
         unbilled: Option<String>,
-        /// The purchase's charge, so that its refunds reduce the plan
+        /// The purchase's charge, so that its refunds reduce the plan. Required if the amount is an unbilled charge's price
         #[arg(long, value_parser = read_charge, requires = "unbilled")]
         charge: Option<ChargeId>,
         #[command(flatten)]
@@ -140,6 +140,9 @@ pub(super) enum Command {
         /// Principal to repay; any charges come on top
         #[arg(index = 3)]
         amount: String,
+        /// The quoted price; a higher one is refused. Required if the product charges for repaying early
+        #[arg(long, value_name = "AMOUNT")]
+        at_most: Option<String>,
         /// Lower the plan's payment instead of shortening it
         #[arg(long)]
         lower_payment: bool,

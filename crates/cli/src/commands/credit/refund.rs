@@ -15,8 +15,11 @@ use crate::commands::views::Done;
 pub(super) struct Args {
     /// The purchase's transfer, which is also its id in `paycore credit statement`
     transfer: TransferId,
-    /// Amount, such as 100.00 [default: all that was not refunded]
+    /// Amount, such as 100.00
     amount: Option<String>,
+    /// Refund all that was not refunded
+    #[arg(long, conflicts_with = "amount", required_unless_present = "amount")]
+    all: bool,
     #[command(flatten)]
     key: KeyArg,
 }

@@ -28,6 +28,7 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
     };
     let (request, currency) =
         (request(command, line, code, context)?, Currency::from_code(code).ok());
+    let request = request.no_wait(card_of(command).is_some_and(|card| card.wait.no_wait));
     let password = match command {
         Command::Autopay { password, .. }
         | Command::Convert { password, .. }
@@ -62,24 +63,29 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
     })
 }
 
-/// Waits for the bank, if the command has moved money to or from a card.
+const fn card_of(command: &Command) -> Option<&Card> {
+    if let Command::Draw { card, .. }
+    | Command::Repay { card, .. }
+    | Command::Settle { card, .. }
+    | Command::Prepay { card, .. }
+    | Command::Service(servicing::Command::PayOff { card, .. }) = command
+    {
+        Some(card)
+    } else {
+        None
+    }
+}
+
+/// Waits for the bank, if the command has drawn money to a card.
 async fn await_card(
     command: &Command,
     line: &LineId,
     sent: &Sent,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {
-    let (Command::Draw { card, .. }
-    | Command::Repay { card, .. }
-    | Command::Settle { card, .. }
-    | Command::Prepay { card, .. }
-    | Command::Service(servicing::Command::PayOff { card, .. })) = command
-    else {
+    let Command::Draw { card: card @ Card { name: Some(_), .. }, .. } = command else {
         return Ok(());
     };
-    if card.name.is_none() {
-        return Ok(());
-    }
     let id = sent.posted.transfer;
     let look = async || {
         Ok(match sent.client.credit_activity(line, id).await?.state() {
@@ -138,8 +144,9 @@ fn request(
         Command::Settle { plan, at_most, card, .. } => {
             CreditRequest::settle(line, *plan, bound(card)?, optional(at_most)?)
         }
-        Command::Prepay { plan, amount, lower_payment, card, .. } => {
+        Command::Prepay { plan, amount, at_most, lower_payment, card, .. } => {
             let prepay = CreditRequest::prepay(line, *plan, money(amount)?, bound(card)?);
+            let prepay = prepay.at_most(optional(at_most)?);
             if *lower_payment { prepay.lower_payment() } else { prepay }
         }
         Command::Close { .. } => CreditRequest::close(line),

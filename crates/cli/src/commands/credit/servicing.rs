@@ -65,9 +65,12 @@ pub(super) enum Command {
     /// Waive unpaid penalties, fees and interest; needs --reason (lender only)
     #[command(after_help = "Example:\n  paycore credit waive acc_lin 6 --reason 'first time late'")]
     Waive {
-        /// Amount, such as 6.00 [default: all of them]
+        /// Amount, such as 6.00
         #[arg(index = 2)]
         amount: Option<String>,
+        /// Waive all of them
+        #[arg(long, conflicts_with = "amount", required_unless_present = "amount")]
+        all: bool,
         /// Let what exceeds the unpaid charges return paid ones to the wallet
         #[arg(long, requires = "amount")]
         include_paid: bool,

@@ -19,8 +19,8 @@ use bank::{Reconciled, Reconciler};
 /// to suspense. So is any difference between the booked and the listed amount, once (see `paycore repayment suspense`).
 /// For a past day, the file's total is settled once between the bank and the reserve.
 ///
-/// Covers --tenant and every tenant that has a name or a key in `paycore directory show`. Exits with 1 if a difference
-/// needs manual review, or an earlier day was skipped. Operators only.
+/// Compares the payments of all tenants. It books the differences of --tenant and of the tenants in `paycore directory show`,
+/// and lists the others as open. Exits with 1 if a difference is open, or an earlier day was skipped. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology /etc/paycore/cluster.toml"

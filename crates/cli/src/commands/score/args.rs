@@ -74,7 +74,7 @@ pub(super) enum Command {
         #[arg(long, value_name = "ID")]
         decision: String,
     },
-    /// Appeal against an incident. Benefits continue until the decision
+    /// Appeal against an incident. Freezes and the red zone are suspended until the decision
     #[command(after_help = "Example:\n  paycore score appeal acc_mei 2 --statement 'Paid in cash'")]
     Appeal {
         #[command(flatten)]

@@ -57,15 +57,18 @@ pub(super) enum Command {
     Return {
         #[command(flatten)]
         target: Target,
-        /// Value of the goods [default: the whole total]
+        /// Value of the goods
         amount: Option<String>,
+        /// Return goods for the whole total
+        #[arg(long, conflicts_with = "amount", required_unless_present = "amount")]
+        all: bool,
     },
     /// Mark an unpaid order as paid elsewhere
     #[command(after_help = "Example:\n  paycore service-order sync acc_powerbank/R-1")]
     Sync {
         #[command(flatten)]
         target: Target,
-        /// When the customer paid, such as 2027-01-31T09:00:00+08:00. A later default is withdrawn
+        /// When the customer paid, such as 2027-01-31T09:00:00+08:00. A later default is withdrawn. Required after a default
         #[arg(long, value_name = "TIME")]
         paid_at: Option<jiff::Timestamp>,
     },

@@ -44,11 +44,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             v1::CancelServiceOrderRequest { idempotency_key, name, reason }
         }),
         Command::Complete { priced, wait } => {
-            // An order that is left unpaid is completed all the same, and is collected later.
-            change(&priced.target)?.awaiting(wait, Progress::Paid).complete(priced)
+            Change { wait: Some(wait), ..change(&priced.target)? }.complete(priced)
         }
         Command::Modify(args) => change(&args.target)?.modify(args, reason),
-        Command::Return { target, amount } => {
+        Command::Return { target, amount, all } => {
             let change = change(target)?;
             let amount_minor =
                 amount.as_ref().map(|it| minor(it, change.currency())).transpose()?;
@@ -56,6 +55,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 idempotency_key,
                 name,
                 amount_minor,
+                all: *all,
             })
         }
         Command::Sync { target, paid_at } => {
@@ -67,11 +67,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 paid_time,
             })
         }
-        Command::Collect { target, wait } => change(target)?
-            .awaiting(wait, Progress::Failed)
-            .send(|idempotency_key, name| v1::CollectServiceOrderRequest { idempotency_key, name }),
+        Command::Collect { target, wait } => change(target)?.send(|idempotency_key, name| {
+            v1::CollectServiceOrderRequest { idempotency_key, name, no_wait: wait.no_wait }
+        }),
         Command::Pay { target, from, wait, password } => {
-            change(target)?.awaiting(wait, Progress::Failed).pay(from, password.read(context)?)
+            change(target)?.pay(from, password.read(context)?, wait.no_wait)
         }
         Command::Show { order, .. } => {
             let order = find(context, order)?;
@@ -90,17 +90,13 @@ struct Change<'a> {
     context: &'a CliContext<'a>,
     target: &'a Target,
     order: ServiceOrder,
-    /// For a change that starts a payment: its flag, and what an order that is left unpaid counts as.
-    payment: Option<(&'a WaitArg, Progress)>,
+    /// Set if the command waits for the attempt to collect that the change starts.
+    wait: Option<&'a WaitArg>,
 }
 
 impl<'a> Change<'a> {
     fn read(context: &'a CliContext<'a>, target: &'a Target) -> Result<Self, Failure> {
-        Ok(Self { context, target, order: find(context, &target.order)?, payment: None })
-    }
-
-    fn awaiting(self, wait: &'a WaitArg, if_unpaid: Progress) -> Self {
-        Self { payment: Some((wait, if_unpaid)), ..self }
+        Ok(Self { context, target, order: find(context, &target.order)?, wait: None })
     }
 
     fn currency(&self) -> &str {
@@ -130,7 +126,7 @@ impl<'a> Change<'a> {
         })
     }
 
-    fn pay(&self, from: &str, password: String) -> Result<(), Failure> {
+    fn pay(&self, from: &str, password: String, no_wait: bool) -> Result<(), Failure> {
         // An order without a customer is rejected, whatever the source.
         let payer = id(&self.order.customer_account).parse().ok();
         let source = payer.map(|payer| customer::source(self.context, payer, from));
@@ -140,6 +136,7 @@ impl<'a> Change<'a> {
             name,
             source,
             password,
+            no_wait,
         })
     }
 
@@ -148,20 +145,18 @@ impl<'a> Change<'a> {
         &self,
         request: impl FnOnce(String, String) -> R,
     ) -> Result<(), Failure> {
-        let Self { context, target, order, payment } = self;
+        let Self { context, target, order, wait } = self;
         let call = async |client: &Client, key: &str| {
             client.service_order_call(&request(key.to_owned(), order.name.clone())).await
         };
         block_on(async {
             let sent = context.send_new(read_currency(self.currency())?, &target.key, call).await?;
-            if let Some((wait, if_unpaid)) = payment {
+            if let Some(wait) = wait {
+                // An order that is left unpaid is completed all the same, and is collected later.
                 let look = async || {
                     let order = reread(&sent.client, order).await?;
-                    Ok(match order.state() {
-                        ServiceOrderState::Done => Progress::Paid,
-                        _ if is_collecting(&order) => Progress::Pending,
-                        _ => *if_unpaid,
-                    })
+                    let is_open = order.state() != ServiceOrderState::Done && is_collecting(&order);
+                    Ok(if is_open { Progress::Pending } else { Progress::Paid })
                 };
                 wait.until_paid(id(&order.name), &sent, context, look).await?;
             }

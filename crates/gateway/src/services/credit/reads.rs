@@ -6,9 +6,9 @@ mod statements;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::lists::Window;
-use ledger::{Child, ChildScan, Currency, Direction, OrderId, Rejection, Sequence};
+use ledger::{Child, ChildScan, Currency, Direction, OrderId, Parent, Rejection, Sequence};
 use products::credit::line::Record;
-use products::credit::order::{Dated, History, line_ids};
+use products::credit::order::{Activity, Dated, History, line_ids};
 use prost::Message;
 use tonic::{Code, Request, Status};
 use wire::convert::credit::{self, LineId, LineView};
@@ -31,6 +31,8 @@ const REPORT_MARKS_MAX: u16 = 200;
 /// A line's amendments are read in up to this many pages of this size.
 const AMENDMENT_PAGES_MAX: usize = 100;
 const AMENDMENTS_PER_PAGE: u16 = 1_000;
+/// Over 60 activities on each day of a billing cycle.
+const UNBILLED_MAX: u16 = 2_000;
 /// Lines that one call reads at a time.
 const READS_AT_ONCE: usize = 16;
 
@@ -134,6 +136,24 @@ impl<'a> Reader<'a> {
         Ok(page)
     }
 
+    /// The newest activities since the line's last bill.
+    pub(super) async fn unbilled_activities(
+        &self,
+        line: &LineView,
+    ) -> Result<Vec<Activity>, Status> {
+        let parent = History::Activities.parent(line.order);
+        let mut scan = ChildScan::new(parent, Direction::NewestFirst, UNBILLED_MAX);
+        if let Some(bill) = self.newest(line, History::Bills, 1).await?.first() {
+            scan.after = bill.sequence;
+        }
+        Ok(self
+            .scan(line, &[scan])
+            .await?
+            .iter()
+            .filter_map(|it| Activity::read(&it.value))
+            .collect())
+    }
+
     pub(super) async fn plan(&self, name: &str) -> Result<v1::CreditPlan, Status> {
         let (id, number) = LineId::read_plan(name, self.context()).map_err(refused)?;
         let line = self.line(&id).await?;
@@ -198,25 +218,14 @@ impl<'a> Reader<'a> {
     /// All amendments of a line's marks, newest first. Without one of them, a withdrawn mark would count again.
     pub(super) async fn amendments(&self, line: &LineView) -> Result<Vec<Child>, Status> {
         let parent = History::Amendments.parent(line.order);
-        let mut amendments: Vec<Child> = Vec::new();
-        for _ in 0..AMENDMENT_PAGES_MAX {
-            let mut scan = ChildScan::new(parent, Direction::NewestFirst, AMENDMENTS_PER_PAGE);
-            if let Some(oldest) = amendments.last() {
-                scan.before = oldest.sequence;
-            }
-            let page = self.scan(line, &[scan]).await?;
-            let is_last = page.len() < usize::from(AMENDMENTS_PER_PAGE);
-            amendments.extend(page);
-            if is_last {
-                return Ok(amendments);
-            }
-        }
-        let why = format!(
-            "the line {} has {} amendments or more, which is too many to show its marks correctly",
-            line.line().name,
-            amendments.len()
-        );
-        Err(refused(Refusal::field("name", why)))
+        let all = all_pages(parent, |scan| async move { self.scan(line, &[scan]).await }).await?;
+        all.ok_or_else(|| {
+            let name = line.line().name;
+            let why = format!(
+                "the line {name} has 100,000 amendments or more, which is too many to show its marks correctly"
+            );
+            refused(Refusal::field("name", why))
+        })
     }
 
     /// Marks are never removed, so the answer still holds when the amendment is applied.
@@ -246,6 +255,57 @@ impl<'a> Reader<'a> {
     }
 }
 
+/// All children of a parent, newest first. `None` if they fill every page.
+async fn all_pages<F: Future<Output = Result<Vec<Child>, Status>>>(
+    parent: Parent,
+    fetch: impl Fn(ChildScan) -> F,
+) -> Result<Option<Vec<Child>>, Status> {
+    let mut all: Vec<Child> = Vec::new();
+    for _ in 0..AMENDMENT_PAGES_MAX {
+        let mut scan = ChildScan::new(parent, Direction::NewestFirst, AMENDMENTS_PER_PAGE);
+        if let Some(oldest) = all.last() {
+            scan.before = oldest.sequence;
+        }
+        let page = fetch(scan).await?;
+        let is_last = page.len() < usize::from(AMENDMENTS_PER_PAGE);
+        all.extend(page);
+        if is_last {
+            return Ok(Some(all));
+        }
+    }
+    Ok(None)
+}
+
 fn not_found() -> Status {
     status::rejection(&Rejection::OrderNotFound, false)
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::Time;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn every_amendment_is_read_or_the_line_is_refused() {
+        let parent = History::Amendments.parent(OrderId::from_u128(1));
+        for (count, expected) in
+            [(0, Some(0)), (2_000, Some(2_000)), (2_501, Some(2_501)), (100_000, None)]
+        {
+            let child = |index| Child {
+                sequence: Sequence { at: Time(1), index, number: 0 },
+                value: [].into(),
+            };
+            let fetch = |scan: ChildScan| {
+                let below = if scan.before.at == Time(1) { scan.before.index } else { count };
+                let page = (0..below).rev().take(scan.limit.into()).map(child).collect();
+                std::future::ready(Ok(page))
+            };
+            let all = all_pages(parent, fetch).await.unwrap();
+            assert_eq!(all.as_ref().map(Vec::len), expected);
+            assert!(
+                all.iter().flatten().rev().zip(0..).all(|(it, index)| it.sequence.index == index)
+            );
+        }
+    }
 }

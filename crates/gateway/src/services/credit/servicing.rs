@@ -11,15 +11,19 @@ use wire::proto::v1::credit_servicing_server::CreditServicing;
 use super::reads::Reader;
 use super::{Reply, with_activity};
 use crate::api::{Api, refused, respond};
+use crate::services::omissions::check_amount_or_all;
 
 impl Api {
-    /// Checks that the cluster's level has this kind of correction.
+    /// Checks that the cluster's level has this kind of correction, and that a waiver says how much.
     pub(super) async fn require_correction(
         &self,
         asked: &v1::CorrectCreditRequest,
         deadline: runtime::Instant,
     ) -> Result<(), Status> {
-        use v1::CreditCorrection::{CreditIncludingPaid, WaiverIncludingPaid};
+        use v1::CreditCorrection::{CreditIncludingPaid, Waiver, WaiverIncludingPaid};
+        if asked.kind() == Waiver || asked.all {
+            check_amount_or_all("amount", asked.amount.is_some(), asked.all)?;
+        }
         if matches!(asked.kind(), WaiverIncludingPaid | CreditIncludingPaid) {
             self.reads.require(Feature::GuardedCorrections, deadline).await?;
         }
@@ -30,7 +34,8 @@ impl Api {
 #[tonic::async_trait]
 impl CreditServicing for Api {
     async fn pay_off_credit(&self, call: Request<v1::PayOffCreditRequest>) -> Reply<v1::Posted> {
-        self.start_activity(&call, &call.get_ref().name).await
+        let (grant, caller) = self.authorize_lender_or_tenant(&call)?;
+        self.repay_line(&grant, call.get_ref(), caller).await
     }
 
     async fn dispute_credit_purchase(
@@ -86,6 +91,7 @@ impl CreditServicing for Api {
     ) -> Reply<v1::Posted> {
         let (grant, caller) = self.authorize_write(&call)?;
         let refund = PurchaseRefund::read(call.get_ref(), grant.context()).map_err(refused)?;
+        check_amount_or_all("amount", call.get_ref().amount.is_some(), call.get_ref().all)?;
         let transfers = self.reads.transfers(grant.tenant, caller.deadline);
         let (view, mut paying) = transfers.arrived(refund.transfer).await?;
         // At level 2, a payment to another shard did not record its line.

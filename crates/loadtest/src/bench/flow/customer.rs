@@ -130,6 +130,7 @@ impl Customer {
             payer_account: transfer.debit.to_string(),
             card,
             portion: v1::RepaymentPortion::Unspecified.into(),
+            no_wait: false,
             amount: Some(money(transfer.amount)),
         };
         let paid = self.ask(&self.methods.repay, &repayment).await?;

@@ -133,7 +133,24 @@ impl Api {
         });
     }
 
+    /// A card's debit asks for the answer that every release gives, because some of the banks are offline.
     async fn attempt(&self, request: &Request) -> Result<Exchange, String> {
+        let is_plan = request.path.ends_with(":plan");
+        if request.path.ends_with(":top-up")
+            || (request.body.get("from_card").is_some() && !is_plan)
+        {
+            let mut early = request.clone();
+            early.body["no_wait"] = Value::Bool(true);
+            let exchange = self.exchange(&early).await?;
+            // A release that does not know the field never waits.
+            if exchange.status != 400 {
+                return Ok(Exchange { request: request.clone(), ..exchange });
+            }
+        }
+        self.exchange(request).await
+    }
+
+    async fn exchange(&self, request: &Request) -> Result<Exchange, String> {
         let url = format!("http://{}/v1/{}", self.address, request.path);
         let call = match &request.key {
             Some(key) => {

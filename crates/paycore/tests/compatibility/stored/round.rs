@@ -112,6 +112,13 @@ impl<'a> RoundWriter<'a> {
         self.open_with(label, fen, json!({ "account": name }))
     }
 
+    /// Opens an empty account that credit can pay.
+    pub(crate) fn open_shop(&mut self, label: &str, shard: u16) -> String {
+        let name =
+            account_name(self.round.number, self.round.writes.len(), shard, self.deployment.shards);
+        self.open_with(label, 0, json!({ "account": name, "metadata": { "merchant": "true" } }))
+    }
+
     /// Opens an account with the fields of `body`. Its statement and events are read too.
     pub(crate) fn open_with(&mut self, label: &str, fen: i64, mut body: Value) -> String {
         body["currency_code"] = json!("CNY");

@@ -110,8 +110,12 @@ impl Scene {
 
     pub(super) fn open(&mut self, client: &Client) {
         let fields = "currency_code:'CNY' opening_balance ¥900000";
-        let open = |it| {
-            format!("requests {{ open_account {{ {KEY}:'open' account:'${it}' {fields} }} }} ")
+        let open = |it: &String| {
+            let is_shop = ["m", "far"].contains(&it.as_str());
+            let mark = if is_shop { "metadata { key:'merchant' value:'true' }" } else { "" };
+            format!(
+                "requests {{ open_account {{ {KEY}:'open' account:'${it}' {fields} {mark} }} }} "
+            )
         };
         let batch = format!("SubmitBatch {}", self.parties.iter().map(open).collect::<String>());
         eventually("the wallets open", || self.run(client, &batch));

@@ -53,7 +53,8 @@ fn only_a_lender_lends_and_a_tenant_sees_only_its_own_lines() {
 fn a_lender_key_decides_for_its_tenant_and_spends_nothing() {
     let tenants = Tenants::start();
     tenants.done(OPERATOR, "treasury cap 1 1000 --currency CNY --lending");
-    let (me, shop, foreign) = (tenants.open(1, ""), tenants.open(1, ""), tenants.open(2, ""));
+    let (me, shop, foreign) =
+        (tenants.open(1, ""), tenants.open(1, "--metadata merchant=true"), tenants.open(2, ""));
     let words = |text: &str| text.replace("ME", &me).replace("SHOP", &shop);
     // The ledger's answer shows that the key was admitted.
     for appeal in ["score review ME 1", "score uphold ME 1 --decision d-2"] {

@@ -71,7 +71,7 @@ impl Scene {
 #[test]
 fn every_id_of_an_answer_or_a_statement_is_readable_with_its_kind() {
     let scene = Scene::start();
-    scene.json(&format!("account open --currency CNY --id {NEIGHBOUR}"));
+    scene.json(&format!("account open --currency CNY --id {NEIGHBOUR} --metadata merchant=true"));
     scene.json(&format!("account open --currency CNY --opening 9 --id {GUEST} --tenant 1"));
     scene.json("tenants allow 1 0");
     let answers = scene.move_money();

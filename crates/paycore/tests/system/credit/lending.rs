@@ -145,6 +145,22 @@ fn work_lists_show_what_is_open_with_its_deadline() {
     assert_eq!(work(""), json!([["application", "2027-01-15", true]]));
     scene.json("credit decide me --product cash-loan --limit 800 --decision d-2");
     assert_eq!(work(""), json!([]));
+    a_decision_names_one_of_several_applications(&scene);
+}
+
+fn a_decision_names_one_of_several_applications(scene: &Scene) {
+    scene.json("account open --currency CNY --alias applicant");
+    scene.json("customer identity applicant --class 3 --name-checked --face-checked");
+    scene.with_input("6200000000000005", "card bind applicant sim --label salary");
+    for product in ["pay-later", "cash-loan"] {
+        scene.json(&format!("credit apply applicant --product {product} --born 1990-05-17"));
+    }
+    let decide = "credit decide applicant --limit 800 --decision d-3";
+    scene.fails(decide, "add --product");
+    scene.json(&format!("{decide} --product cash-loan"));
+    let lines = scene.json("credit lines --account applicant");
+    assert_eq!(lines["data"][0]["product"], "cash-loan");
+    assert_eq!(lines["data"].as_array().unwrap().len(), 1);
 }
 
 /// Lines of both products. Some have no debt, some have autopay, and the others fall overdue.

@@ -6,7 +6,9 @@ use super::scene::Scene;
 use crate::support::post;
 
 fn open(scene: &Scene, alias: &str) {
-    scene.json(&format!("account open --currency CNY --owner lin --alias {alias}"));
+    scene.json(&format!(
+        "account open --currency CNY --owner lin --alias {alias} --metadata merchant=true"
+    ));
 }
 
 #[test]

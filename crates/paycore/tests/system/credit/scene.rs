@@ -35,7 +35,9 @@ impl Scene {
         let scene = Self::empty(1, "2027-01-15");
         scene
             .json(&format!("account open --currency CNY --opening 500 --id {BORROWER} --alias me"));
-        scene.json(&format!("account open --currency CNY --id {SHOP} --alias shop"));
+        scene.json(&format!(
+            "account open --currency CNY --id {SHOP} --alias shop --metadata merchant=true"
+        ));
         scene.json("credit open me --limit 5000 --decision app-1");
         scene
     }

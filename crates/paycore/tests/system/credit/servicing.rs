@@ -32,7 +32,7 @@ fn a_purchase_on_another_shard_is_refunded_billed_disputed_and_paid_off() {
         (first.0, &send("credit-refunds", "r-1", refund).1["transfer"]),
         (200, &first.1["transfer"])
     );
-    assert_eq!(send("credit-refunds", "r-2", json!({"transfer": drawn})).0, 400);
+    assert_eq!(send("credit-refunds", "r-2", json!({"transfer": drawn, "all": true})).0, 400);
     scene.fails(&format!("credit refund {id} 250.01"), "REFUND_EXCEEDED");
     until("the refund reaches the line", || (scene.line("principal") == 35_000).then_some(()));
 
@@ -78,13 +78,32 @@ fn a_purchase_on_another_shard_is_refunded_billed_disputed_and_paid_off() {
     let price = &read(&format!("{line}/quote?operation=pay_off"))["price"];
     assert_eq!(price["amount"], scene.line("owed"));
     assert_eq!(send(&format!("{line}:pay-off"), "p-1", json!({"quoted": price})).0, 201);
-    scene.json(&format!("credit refund {id}"));
+    assert_eq!(send("credit-refunds", "r-3", json!({"transfer": bought})).0, 400, "no amount");
+    scene.json(&format!("credit refund {id} --all"));
     until("the lender has the refund", || {
         (read(&format!("{line}/cases"))["data"][0]["kind"] == "reclaimed").then_some(())
     });
     assert_eq!(scene.line("owed"), 0);
     scene.json("audit");
+    a_purchase_names_its_shop_and_a_conversion_its_charge(&scene);
     a_charge_for_repaying_early_needs_a_quote(&scene);
+}
+
+fn a_purchase_names_its_shop_and_a_conversion_its_charge(scene: &Scene) {
+    let friend = scene.json("account open --currency CNY --alias friend")["account"].clone();
+    let code = format!("paycore:accounts/{}", friend.as_str().unwrap());
+    for payee in ["friend", &code] {
+        scene.fails(
+            &format!("credit pay me {payee} 5 --idempotency-key free"),
+            "PAYEE_NOT_MERCHANT",
+        );
+    }
+    let charge = scene.json("charge create friend 120 --currency CNY")["charge"].clone();
+    let charge = charge.as_str().unwrap();
+    scene.json(&format!("credit pay me {charge} 120 --idempotency-key free"));
+    let convert = "credit convert me --unbilled 120 --periods 3";
+    scene.fails(convert, charge);
+    scene.json(&format!("{convert} --charge {charge}"));
 }
 
 fn a_charge_for_repaying_early_needs_a_quote(scene: &Scene) {
@@ -98,6 +117,9 @@ fn a_charge_for_repaying_early_needs_a_quote(scene: &Scene) {
         scene.fails(&format!("credit {change}"), "several lines");
     }
     scene.fails("credit pay-off me --product dear", "charges for repaying early");
+    let prepay = "credit prepay me 1 10 --product dear --idempotency-key p-2";
+    scene.fails(prepay, "charges for repaying early");
+    scene.fails(&format!("{prepay} --at-most 10.00"), "QUOTE_EXPIRED");
     let settle = "credit settle me 1 --product dear --idempotency-key s-1";
     scene.fails(settle, "charges for repaying early");
     scene.json(&format!("{settle} --at-most 30.69"));

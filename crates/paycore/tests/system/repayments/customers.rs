@@ -117,7 +117,7 @@ async fn send(bank: &Bank, customers: &[Customer], number: u64) -> RepaymentId {
     let (account, repaid, pays) = customers[usize::try_from(number % PAYERS).unwrap()];
     let money = Money::minor(1_000 + number % 1_999, Currency::CNY).unwrap();
     let new = NewRepayment::new(account, repaid.to_string(), money);
-    let new = if number.is_multiple_of(3) { new.from_card(pays) } else { new };
+    let new = if number.is_multiple_of(3) { new.from_card(pays).no_wait(true) } else { new };
     loop {
         match bank.client.send_repayment(&new).await {
             Ok(posted) => return posted.repayment.unwrap(),

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use ledger::{Account, Currency, Directory, Order, OrderId, Rejection, Time};
 use products::Rate;
-use products::credit::line::{Autopay, Debt, LateCharge, OpenBill, Owed, Status};
+use products::credit::line::{Autopay, Debt, LateCharge, OpenBill, Operation, Owed, Status};
 use products::credit::order::Body;
 
 use super::LineId;
@@ -41,6 +41,13 @@ impl LineView {
     #[must_use]
     pub fn charges_for_settling(&self, plan: Option<u32>) -> bool {
         self.body.line.charges_for_settling(plan)
+    }
+
+    /// What an operation would take from the wallet today. `None` if the line would reject it.
+    #[must_use]
+    pub fn price(&self, operation: Operation) -> Option<u64> {
+        let outcome = self.body.line.apply(self.body.line.today(), operation).ok()?;
+        Some(outcome.debited(products::credit::line::Account::Wallet))
     }
 
     /// See [`Body::offered`].

@@ -95,9 +95,8 @@ impl Holder {
         let Cards { debit, credit } = cards.ok_or_else(AttemptResult::nonsense)?;
         let (card, amount) = (debit.clone(), Some(money(operation.amount)));
         if operation.kind == Kind::TopUp {
-            return self
-                .ask(TOP_UP, &v1::CreateTopUpRequest { idempotency_key, card, amount })
-                .await;
+            let top_up = v1::CreateTopUpRequest { idempotency_key, card, amount, no_wait: true };
+            return self.ask(TOP_UP, &top_up).await;
         }
         if operation.kind == Kind::Withdrawal {
             let withdrawal = v1::CreateWithdrawalRequest { idempotency_key, card, amount };
@@ -106,7 +105,7 @@ impl Holder {
         if operation.kind == Kind::CardPayment {
             let [payee, ..] = operation.others;
             let pay = self.payment(operation, &idempotency_key, self.account(payee));
-            return self.ask(PAY, &v1::PayRequest { from_card: card, ..pay }).await;
+            return self.ask(PAY, &v1::PayRequest { from_card: card, no_wait: true, ..pay }).await;
         }
         let repayment = v1::CreateRepaymentRequest {
             idempotency_key,
@@ -115,6 +114,7 @@ impl Holder {
             amount,
             from_card: if operation.kind.is_funded() { card } else { String::new() },
             portion: v1::RepaymentPortion::Free.into(),
+            no_wait: true,
         };
         self.ask(REPAY, &repayment).await
     }

@@ -32,7 +32,7 @@ pub(super) fn open(
 
 pub(super) fn fill(round: &mut RoundWriter<'_>) {
     let borrower = round.open("borrower", 3, 2 * REPAYMENT);
-    let shop = round.open("credit shop", 1, 0);
+    let shop = round.open_shop("credit shop", 1);
     let line = open(round, "open line", &borrower, "pay-later");
     let purchase =
         json!({ "payee": shop, "amount": cny(PURCHASE), "instalments": { "periods": 3 } });

@@ -13,7 +13,7 @@ const REFUNDED: i64 = 1_000;
 
 pub(super) fn fill(round: &mut RoundWriter<'_>) {
     let borrower = round.open("disputing borrower", 2, 2_000_000);
-    let shop = round.open("disputed shop", 0, 0);
+    let shop = round.open_shop("disputed shop", 0);
     let line = credit::open(round, "disputed line", &borrower, "pay-later");
     let mut dispute = |fen: i64, reason: &str| {
         let paid = round.post(&format!("{line}:pay"), json!({ "payee": shop, "amount": cny(fen) }));

@@ -1,0 +1,96 @@
+//! Repayments of a line. One by card is answered when its bank has paid.
+
+use futures::{StreamExt, stream};
+use runtime::Instant;
+use wire::convert::ToIntent;
+use wire::convert::credit::LineId;
+use wire::proto::v1;
+use wire::proto::v1::credit_operation::Request as Operation;
+use wire::proto::v1::outcome::Result as Outcome;
+
+use super::{Reply, with_activity};
+use crate::api::Api;
+use crate::auth::Grant;
+use crate::write::Caller;
+
+/// The card debits of one batch that are watched at a time.
+const WAITS_AT_ONCE: usize = 256;
+
+pub(super) trait Repayment {
+    /// The line or the plan.
+    fn name(&self) -> &str;
+    fn awaits_card(&self) -> bool;
+}
+
+macro_rules! repayments {
+    ($($request:ident),+) => {$(
+        impl Repayment for v1::$request {
+            fn name(&self) -> &str {
+                &self.name
+            }
+
+            fn awaits_card(&self) -> bool {
+                !self.card.is_empty() && !self.no_wait
+            }
+        }
+    )+};
+}
+
+repayments!(
+    RepayCreditRequest,
+    SettleCreditPlanRequest,
+    PrepayCreditPlanRequest,
+    PayOffCreditRequest
+);
+
+/// The line of a batch's operation, if its answer waits for a card.
+pub(super) fn awaited_line(grant: &Grant, operation: &v1::CreditOperation) -> Option<LineId> {
+    let repayment: &dyn Repayment = match operation.request.as_ref()? {
+        Operation::Repay(it) => it,
+        Operation::Settle(it) => it,
+        Operation::Prepay(it) => it,
+        Operation::PayOff(it) => it,
+        _ => return None,
+    };
+    repayment.awaits_card().then(|| LineId::within(repayment.name(), grant.context()).ok())?
+}
+
+impl Api {
+    pub(super) async fn repay_line(
+        &self,
+        grant: &Grant,
+        asked: &(impl Repayment + ToIntent + Sync),
+        caller: Caller,
+    ) -> Reply<v1::Posted> {
+        let deadline = caller.deadline;
+        let (mut posted, line) = self.write_line(grant, asked, asked.name(), "", caller).await?;
+        if asked.awaits_card() {
+            posted = self.await_card(grant.tenant, line.account, posted, deadline).await?;
+        }
+        Ok(with_activity(posted, &line))
+    }
+
+    /// Gives each posted operation that has an awaited line the result of its card.
+    pub(super) async fn await_cards(
+        &self,
+        grant: &Grant,
+        lines: Vec<Option<LineId>>,
+        outcomes: &mut [v1::Outcome],
+        deadline: Instant,
+    ) {
+        let mut waits = Vec::new();
+        for (line, outcome) in lines.into_iter().zip(outcomes) {
+            let (Some(line), Some(Outcome::Posted(posted))) = (line, &outcome.result) else {
+                continue;
+            };
+            let posted = posted.clone();
+            waits.push(async move {
+                let paid = self.await_card(grant.tenant, line.account, posted, deadline).await;
+                if let Err(why) = paid {
+                    *outcome = v1::Outcome::from(&why);
+                }
+            });
+        }
+        stream::iter(waits).buffer_unordered(WAITS_AT_ONCE).collect::<()>().await;
+    }
+}
