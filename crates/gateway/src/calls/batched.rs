@@ -39,7 +39,7 @@ impl Api {
             RefundChargeRequest => refund_charge,
             PayRequest => pay,
             CreateRepaymentRequest => create_repayment,
-            CreateTopUpRequest => write_authorized,
+            CreateTopUpRequest => top_up,
         }
     }
 

@@ -56,6 +56,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let intent = grant.read(asked).map_err(refused)?;
+        self.router.take_turn(grant.tenant, crate::priority::of(&intent.request.command)).await?;
         let (payer, deadline) = (intent.payer.filter(|_| !asked.no_wait), caller.deadline);
         let posted = self.writer.write(Ok(intent), caller).await?;
         let Some(payer) = payer else { return Ok(posted) };
@@ -272,7 +273,6 @@ impl Repayments for Api {
         call: Request<v1::CreateTopUpRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        self.router.take_turn(grant.tenant, group_commit::Priority::Payment).await?;
         self.top_up(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
