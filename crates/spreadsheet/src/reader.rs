@@ -212,8 +212,13 @@ impl<'a> Table<'a> {
     /// What else an id was in the encodings that paycore's messages suggest.
     pub fn other_readings(&self, id: &str) -> Vec<String> {
         let cells = [id.to_owned()];
-        let others = [UTF_8, GB18030, BIG5, WINDOWS_1252].into_iter().filter(|_| !id.is_ascii());
+        let others = usual_encodings().into_iter().filter(|_| !id.is_ascii());
         others.flat_map(|other| self.reread(&cells, other)).flatten().collect()
+    }
+
+    /// Whether [`Self::other_readings`] would find this id again, if a later run read it differently.
+    pub fn is_traceable(&self, id: &str) -> bool {
+        id.is_ascii() || self.assumed_encoding().is_none_or(|it| usual_encodings().contains(&it))
     }
 
     /// The titles of the columns. Empty for a table without a header.
@@ -345,4 +350,8 @@ fn formats(
         Format::Text(Dialect { encoding, is_marked, delimiter, has_quotes })
     };
     Ok(delimiters.iter().map(text).collect())
+}
+
+fn usual_encodings() -> [&'static Encoding; 4] {
+    [UTF_8, GB18030, BIG5, WINDOWS_1252]
 }

@@ -101,6 +101,9 @@ pub(super) fn read(
         let first = *rows_by_id.entry(loan_id.clone()).or_insert(loan.row);
         if first != loan.row {
             bad.add(loan.row, format!("the loan `{}` is in row {first} too", shown(loan_id)));
+        } else if !table.is_traceable(written) {
+            let why = "a `loan_id` that is not ASCII could be imported again from this encoding; save the file as UTF-8";
+            bad.add(loan.row, why.to_owned());
         } else if let Some(found) = context.find_account(wallet)? {
             *wallet = wire::convert::account_name(found);
             loans.push(loan);

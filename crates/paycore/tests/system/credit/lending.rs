@@ -33,6 +33,10 @@ fn a_loan_is_imported_once_in_whichever_encoding_its_id_is_read() {
     let scene = Scene::start();
     // In GB18030, these bytes are 谢强.
     scene.write_loans(&format!("{HEADER}\nлǿ,me,1200,12,flat-fee,0%,2026-07-01,6,,\n"));
+    scene.fails(
+        "credit import loans.csv --currency CNY --encoding koi8-r",
+        "save the file as UTF-8",
+    );
     assert_eq!(scene.import("--encoding gb18030")["imported"], 1);
     let again = scene.import("--encoding utf-8");
     assert_eq!(json!([again["imported"], again["already_imported"]]), json!([0, 1]));
