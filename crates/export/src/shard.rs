@@ -36,7 +36,7 @@ impl ShardExport<'_> {
         if let Some(last) = self.progress.last() {
             match Page::after(self.source, self.shard, last)? {
                 Some(page) => {
-                    (is_current, erasure_index) = (page.postings.is_empty(), page.erasure_index)
+                    (is_current, erasure_index) = (page.postings.is_empty(), page.erasure_index);
                 }
                 None => self.forget_lost_days(last)?,
             }

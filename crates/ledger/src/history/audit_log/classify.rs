@@ -114,15 +114,8 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::KeyIssuer(_)
         | Name::EnvelopesMoved
         | Name::EarlierTenant(_) => return None,
-        Name::ApiKey(name) => {
-            let (tenant, detail) = api_key(record);
-            (tenant, AuditAction::ApiKey.on(format!("keys/{name}"), detail))
-        }
-        Name::RevokedKey(name, _) => {
-            let (tenant, detail) =
-                api_key(if *record == Record::Leaked { record } else { &Record::Gone });
-            (tenant, AuditAction::ApiKey.on(format!("keys/{name}"), detail))
-        }
+        Name::RevokedKey(name, _) if *record != Record::Leaked => api_key(name, &Record::Gone),
+        Name::ApiKey(name) | Name::RevokedKey(name, _) => api_key(name, record),
         Name::Table(name, from) => {
             let change = if is_set { "published" } else { "withdrew" };
             let detail = format!("{change} the version effective at {} ms", from.0);
@@ -186,21 +179,19 @@ fn fee_rate(record: &Record) -> String {
     format!("fee rate set to {ppm} ppm")
 }
 
-fn api_key(record: &Record) -> (TenantId, String) {
+fn api_key(name: &str, record: &Record) -> (TenantId, Privileged) {
+    let on = |detail: &str| AuditAction::ApiKey.on(format!("keys/{name}"), detail);
     if *record == Record::Leaked {
-        return (
-            CLUSTER,
-            "revoked, and ended the credentials and webhooks in its reach".to_owned(),
-        );
+        return (CLUSTER, on("revoked, and ended the credentials and webhooks in its reach"));
     }
-    let Record::ApiKey(key) = record else { return (CLUSTER, "revoked".to_owned()) };
+    let Record::ApiKey(key) = record else { return (CLUSTER, on("revoked")) };
     // One bit for each scope; the widest has the highest.
     let scope = match key.scopes {
         0..=1 => "read",
         2..=3 => "tenant",
         4.. => "admin",
     };
-    (key.tenant, format!("created with scope {scope}"))
+    (key.tenant, on(&format!("created with scope {scope}")))
 }
 
 fn tenant_settings(record: &Record) -> String {
