@@ -214,9 +214,13 @@ async fn a_single_call_that_is_repeated_in_a_batch_pays_once() {
     let repayment = paid_once(&cluster, &request, ("f", "/v1/repayments"), body).await;
     assert_eq!(cluster.balance(&lin), 9_700);
 
-    let request =
-        v1::CreateTopUpRequest { idempotency_key: "g".into(), card: card.clone(), amount };
-    let body = ("create_top_up", &*card, json!({}));
+    let request = v1::CreateTopUpRequest {
+        idempotency_key: "g".into(),
+        card: card.clone(),
+        amount,
+        no_wait: true,
+    };
+    let body = ("create_top_up", &*card, json!({ "no_wait": true }));
     let top_up = paid_once(&cluster, &request, ("g", &format!("/v1/{card}:top-up")), body).await;
     assert!(top_up.starts_with("repayments/") && top_up != repayment, "{top_up}");
 }

@@ -348,6 +348,7 @@ async fn repayments(run: &mut Run, lin: &str, wang: &str) {
             amount: Some(yuan(units_minor)),
             from_card: String::new(),
             portion: 0,
+            no_wait: false,
         })
     };
     let sent = run.ask(repay("card", lin, "banks/sim/cards/tok_1", 60)).await;

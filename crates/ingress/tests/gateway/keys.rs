@@ -265,6 +265,7 @@ async fn only_an_operator_repays_a_card_that_is_not_bound() {
             amount: Some(crate::support::yuan(100)),
             from_card: String::new(),
             portion: 0,
+            no_wait: false,
         };
         let refused = cluster.repayments.create_repayment(shown(&key, asked)).await.unwrap_err();
         assert_eq!(code(&refused), expected);

@@ -70,6 +70,7 @@ async fn repay(cluster: &mut Cluster, payer: &str) -> String {
         amount: Some(yuan(600)),
         from_card: String::new(),
         portion: 0,
+        no_wait: false,
     };
     cluster.repayments.create_repayment(repayment).await.unwrap().into_inner().resource
 }

@@ -12,8 +12,8 @@ use crate::api::Api;
 use crate::auth::Grant;
 use crate::write::WriteError;
 
-/// The pair of an account's metadata that marks a shop.
-const MARK: (&str, &str) = ("merchant", "true");
+/// The key of an account's metadata that is `true` for a shop.
+const MARK: &str = "merchant";
 
 impl Api {
     /// The key stays free.
@@ -36,14 +36,7 @@ impl Api {
         }
         let read = self.reads.annotation_of_account(grant.tenant, payee, deadline).await;
         let why = match read {
-            Ok(it)
-                if it
-                    .metadata
-                    .iter()
-                    .any(|(key, value)| (key.as_str(), value.as_str()) == MARK) =>
-            {
-                return Ok(());
-            }
+            Ok(it) if it.get(MARK) == Some("true") => return Ok(()),
             Ok(_) => Rejection::PayeeNotMerchant,
             Err(why) if why.code() == tonic::Code::NotFound => Rejection::AccountNotFound,
             Err(why) => return Err(why.into()),
