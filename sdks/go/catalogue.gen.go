@@ -104,7 +104,7 @@ const (
 	CodeChargePaid = "CHARGE_PAID"
 	// Check the card id with `paycore card list ACCOUNT`. The card may have been unbound.
 	CodeCardNotFound = "CARD_NOT_FOUND"
-	// Unbind a card first. An account can have at most 16 cards.
+	// Unbind a card first. An account can have at most 16 cards, and remembers at most 64 as another person's.
 	CodeTooManyCards = "TOO_MANY_CARDS"
 	// Ask your risk team for the reason. The denial is final for this idempotency key; use a new key if the payment is approved later.
 	CodeRiskDenied = "RISK_DENIED"
@@ -206,7 +206,7 @@ const (
 	CodeLicenceMissing = "LICENCE_MISSING"
 	// Record a sandbox run in which all 30 scenarios pass and fewer than 0.01% of the calls fail.
 	CodeSandboxGateNotMet = "SANDBOX_GATE_NOT_MET"
-	// Wait until the gray release has enough users, and 15% of them have paid for an order.
+	// Wait until the gray release has enough users, and 15% of them have an order that is done.
 	CodeGrayGateNotMet = "GRAY_GATE_NOT_MET"
 	// Configure a circuit breaker, then promote the service with a new idempotency key.
 	CodeBreakerNotConfigured = "BREAKER_NOT_CONFIGURED"
@@ -322,7 +322,7 @@ const (
 	CodeApplicationNotReferred = "APPLICATION_NOT_REFERRED"
 	// Take the id from the line's marks. Only a mark against the borrower can be amended.
 	CodeMarkNotFound = "MARK_NOT_FOUND"
-	// Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed.
+	// Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed, and none from before the line's last 32 refunded purchases. The lender can still give a credit.
 	CodeNotDisputable = "NOT_DISPUTABLE"
 	// Read the line's cases. A purchase can be disputed once.
 	CodeAlreadyDisputed = "ALREADY_DISPUTED"
@@ -354,7 +354,7 @@ const (
 	CodeBirthDateNeeded = "BIRTH_DATE_NEEDED"
 	// If the date of birth is wrong, correct birth_date in the customer's identity.
 	CodeBorrowerUnderAge = "BORROWER_UNDER_AGE"
-	// Pay from the wallet, or draw the amount first. A shop needs an account with none of these, or one with buckets.
+	// Pay from the wallet, or draw the amount first. A shop needs an account with none of these and the metadata `merchant=true`, or one with buckets.
 	CodePayeeNotMerchant = "PAYEE_NOT_MERCHANT"
 	// Agree any further return with the merchant.
 	CodeReturnAlreadyRequested = "RETURN_ALREADY_REQUESTED"
@@ -402,6 +402,8 @@ const (
 	CodeScheduleConflict = "SCHEDULE_CONFLICT"
 	// Read the line's cases. If a second one is meant, send another amount or wait until `until`, with a new idempotency key.
 	CodeCorrectionRepeated = "CORRECTION_REPEATED"
+	// Wait until `until`, then use a new idempotency key.
+	CodeTooManyCorrections = "TOO_MANY_CORRECTIONS"
 	// Uphold or reject the line's disputes, then use a new idempotency key.
 	CodeDisputeOpen = "DISPUTE_OPEN"
 	// Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key.
@@ -416,6 +418,10 @@ const (
 	CodeUnverifiedCards = "UNVERIFIED_CARDS"
 	// Read the table again, and send a request that is based on it. The idempotency key stays free.
 	CodeTableChanged = "TABLE_CHANGED"
+	// Send the `reference` of the freeze to lift, with a new idempotency key. `paycore wallet security` lists them.
+	CodeSeveralFreezes = "SEVERAL_FREEZES"
+	// Lift one, or send the `reference` of one to change its scope. Use a new idempotency key.
+	CodeTooManyFreezes = "TOO_MANY_FREEZES"
 	// The legs in `paid_legs` are paid, and those in `returned_legs` came back. Fix the cause, then send only the returned legs, with a new idempotency key.
 	CodePartlyPaid = "PARTLY_PAID"
 	// Correct the fields listed in the error and send the request again.
@@ -738,6 +744,7 @@ var catalogue = map[string]entry{
 	CodePaymentInProgress:      {rejected, 0},
 	CodeScheduleConflict:       {rejected, 0},
 	CodeCorrectionRepeated:     {rejected, 0},
+	CodeTooManyCorrections:     {rejected, 0},
 	CodeDisputeOpen:            {rejected, 0},
 	CodeRotationInProgress:     {rejected, 0},
 	CodeHeaderOmitted:          {rejected, 0},
@@ -745,6 +752,8 @@ var catalogue = map[string]entry{
 	CodeCurrencyWithoutLimits:  {rejected, 0},
 	CodeUnverifiedCards:        {rejected, 0},
 	CodeTableChanged:           {rejected, 0},
+	CodeSeveralFreezes:         {rejected, 0},
+	CodeTooManyFreezes:         {rejected, 0},
 	CodePartlyPaid:             {rejected, 0},
 	CodeInvalidField:           {refused, 0},
 	CodeMissingKey:             {refused, 0},
@@ -842,6 +851,7 @@ var additions = map[string]bool{
 	"paycore.v1.CreditOperation.request_restructuring":                  true,
 	"paycore.v1.CreditOperation.set_terms":                              true,
 	"paycore.v1.DownloadPersonalDataRequest.internal":                   true,
+	"paycore.v1.FreezeAccountRequest.reference":                         true,
 	"paycore.v1.LegPost.credit_account":                                 true,
 	"paycore.v1.LegPost.debit_account":                                  true,
 	"paycore.v1.LegReversal.credit_account":                             true,
@@ -861,6 +871,7 @@ var additions = map[string]bool{
 	"paycore.v1.PostHoldRequest.value_date":                             true,
 	"paycore.v1.PostTransactionRequest.amount":                          true,
 	"paycore.v1.PostTransactionRequest.legs":                            true,
+	"paycore.v1.PrepayCreditPlanRequest.quoted":                         true,
 	"paycore.v1.QuotedOperation.QUOTED_OPERATION_APPLY":                 true,
 	"paycore.v1.QuotedOperation.QUOTED_OPERATION_PAY_OFF":               true,
 	"paycore.v1.QuotedOperation.QUOTED_OPERATION_REQUEST_RESTRUCTURING": true,
@@ -878,6 +889,7 @@ var additions = map[string]bool{
 	"paycore.v1.ReverseTransactionRequest.debt_account":                 true,
 	"paycore.v1.ReverseTransferRequest.value_date":                      true,
 	"paycore.v1.RevokeApiKeyRequest.credentials":                        true,
+	"paycore.v1.RevokeCredentialRequest.webhook":                        true,
 	"paycore.v1.RotateEndpointSecretRequest.revoke_old_keys":            true,
 	"paycore.v1.RotateTenantEndpointSecretRequest.revoke_old_keys":      true,
 	"paycore.v1.SessionRequest.reads":                                   true,
@@ -890,12 +902,14 @@ var additions = map[string]bool{
 	"paycore.v1.SetWalletDefaultsRequest.support_url":                   true,
 	"paycore.v1.StandingScope.STANDING_SCOPE_BILLS":                     true,
 	"paycore.v1.SubmitBatchRequest.reads":                               true,
+	"paycore.v1.SubmitPayrollRequest.whole_batch":                       true,
 	"paycore.v1.SweepWalletRequest.password":                            true,
 	"paycore.v1.SyncServiceOrderRequest.paid_time":                      true,
 	"paycore.v1.TransactionLeg.up_to":                                   true,
 	"paycore.v1.TransferRequest.memo":                                   true,
 	"paycore.v1.TransferRequest.metadata":                               true,
 	"paycore.v1.TransferRequest.value_date":                             true,
+	"paycore.v1.UnfreezeAccountRequest.reference":                       true,
 }
 
 var payingMethods = map[string]bool{

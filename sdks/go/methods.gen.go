@@ -95,51 +95,10 @@ func (c *Client) GetSummary(ctx context.Context, request *v1.GetSummaryRequest) 
 	return unary[*v1.Summary](ctx, c, "/paycore.v1.Bills/GetSummary", read, request)
 }
 
-// DownloadBill streams an account's bill for a completed business day, as CSV. Every download returns the same bytes. The last
-// part carries the hash of the whole file.
+// DownloadBill streams an account's bill for a completed business day, as CSV. Every download returns the same bytes, except for erased text.
+// The last part carries the hash of the whole file.
 func (c *Client) DownloadBill(ctx context.Context, request *v1.DownloadBillRequest) iter.Seq2[*v1.BillPart, error] {
 	return download[*v1.BillPart](ctx, c, "/paycore.v1.Bills/DownloadBill", request)
-}
-
-// CreateBookmark creates a bookmark. The name is the idempotency key: the same content is replayed, and other content gives `KEY_REUSED`.
-func (c *Client) CreateBookmark(ctx context.Context, request *v1.CreateBookmarkRequest) (*v1.Posted, error) {
-	return unary[*v1.Posted](ctx, c, "/paycore.v1.Bookmarks/CreateBookmark", repeatable, request)
-}
-
-// GetBookmark reads a bookmark. The read is linearizable.
-func (c *Client) GetBookmark(ctx context.Context, request *v1.GetBookmarkRequest) (*v1.GetBookmarkResponse, error) {
-	return unary[*v1.GetBookmarkResponse](ctx, c, "/paycore.v1.Bookmarks/GetBookmark", read, request)
-}
-
-// VerifyCard starts a verified binding. The bank checks the holder's name and sends the holder a one-time code.
-//
-// The response names the card, which is bound by `ConfirmCard`. This is the only way to bind a card to a protected
-// wallet, where it needs a `CheckPassword` first. It replaces the account's verification in progress. An account can
-// start ten a day. Neither the number nor the name is stored or logged.
-func (c *Client) VerifyCard(ctx context.Context, request *v1.VerifyCardRequest, options ...CallOption) (*v1.Posted, error) {
-	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/VerifyCard", keyed, request, options...)
-}
-
-// ConfirmCard binds a card with the code that its bank sent. A verification lasts five minutes and allows three attempts.
-func (c *Client) ConfirmCard(ctx context.Context, request *v1.ConfirmCardRequest, options ...CallOption) (*v1.Posted, error) {
-	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/ConfirmCard", keyed, request, options...)
-}
-
-// SetRepaymentPlan sets a card's plan of dated repayments. It replaces any earlier plan. An autopay of the bill waits for it, and
-// one of a fixed amount excludes it (`SCHEDULE_CONFLICT`). If the customer has a payment password, call `CheckPassword` first.
-func (c *Client) SetRepaymentPlan(ctx context.Context, request *v1.SetRepaymentPlanRequest, options ...CallOption) (*v1.Posted, error) {
-	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/SetRepaymentPlan", keyed, request, options...)
-}
-
-// CancelRepaymentPlan removes a card's repayment plan. Repayments in progress continue.
-func (c *Client) CancelRepaymentPlan(ctx context.Context, request *v1.CancelRepaymentPlanRequest, options ...CallOption) (*v1.Posted, error) {
-	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/CancelRepaymentPlan", keyed, request, options...)
-}
-
-// ShareCardReminder shares a card's bill reminders. Each account gets a `paycore.card.owes_shared.v1` event whenever the customer is
-// reminded. On a protected wallet, adding an account needs a `CheckPassword` first.
-func (c *Client) ShareCardReminder(ctx context.Context, request *v1.ShareCardReminderRequest, options ...CallOption) (*v1.Posted, error) {
-	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/ShareCardReminder", keyed, request, options...)
 }
 
 // CreateEnvelope creates an envelope and funds it from the sender's account.
@@ -160,7 +119,7 @@ func (c *Client) GetEnvelope(ctx context.Context, request *v1.GetEnvelopeRequest
 	return unary[*v1.Envelope](ctx, c, "/paycore.v1.Envelopes/GetEnvelope", read, request)
 }
 
-// CreateOffer creates an offer and funds it from the sender's account.
+// CreateOffer creates an offer and funds it from the sender's account. The receiver must be an open account in its currency.
 func (c *Client) CreateOffer(ctx context.Context, request *v1.CreateOfferRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Offers/CreateOffer", keyed, request, options...)
 }
@@ -254,7 +213,8 @@ func (c *Client) GetAccount(ctx context.Context, request *v1.GetAccountRequest) 
 	return unary[*v1.Account](ctx, c, "/paycore.v1.Payments/GetAccount", read, request)
 }
 
-// FreezeAccount freezes an account for an authority. Freezing again replaces that authority's freeze.
+// FreezeAccount freezes an account for an authority. Each risk or judicial freeze stands until it is lifted itself, and the
+// widest scope applies. Another freeze by the `user`, or with the same `reference`, changes that one's scope.
 func (c *Client) FreezeAccount(ctx context.Context, request *v1.FreezeAccountRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Payments/FreezeAccount", keyed, request, options...)
 }
@@ -335,12 +295,65 @@ func (c *Client) LookupOutcome(ctx context.Context, request *v1.LookupOutcomeReq
 	return unary[*v1.Outcome](ctx, c, "/paycore.v1.Payments/LookupOutcome", read, request)
 }
 
+// CreateBookmark creates a bookmark. The name is the idempotency key: the same content is replayed, and other content gives `KEY_REUSED`.
+func (c *Client) CreateBookmark(ctx context.Context, request *v1.CreateBookmarkRequest) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Bookmarks/CreateBookmark", repeatable, request)
+}
+
+// GetBookmark reads a bookmark. The read is linearizable.
+func (c *Client) GetBookmark(ctx context.Context, request *v1.GetBookmarkRequest) (*v1.GetBookmarkResponse, error) {
+	return unary[*v1.GetBookmarkResponse](ctx, c, "/paycore.v1.Bookmarks/GetBookmark", read, request)
+}
+
+// GetImportSecret returns the secret with which `paycore import` hashes the tenant's names and identities. It needs a key that may pay.
+func (c *Client) GetImportSecret(ctx context.Context, request *v1.GetImportSecretRequest) (*v1.GetImportSecretResponse, error) {
+	return unary[*v1.GetImportSecretResponse](ctx, c, "/paycore.v1.Bookmarks/GetImportSecret", read, request)
+}
+
+// LookupProgress reads many bookmarks and outcomes at once. Each counts against the rate limit, and those over it are left out at the end.
+func (c *Client) LookupProgress(ctx context.Context, request *v1.LookupProgressRequest) (*v1.LookupProgressResponse, error) {
+	return unary[*v1.LookupProgressResponse](ctx, c, "/paycore.v1.Bookmarks/LookupProgress", read, request)
+}
+
+// VerifyCard starts a verified binding. The bank checks the holder's name and sends the holder a one-time code.
+//
+// The response names the card, which is bound by `ConfirmCard`. This is the only way to bind a card to a protected
+// wallet, where it needs a `CheckPassword` first. It replaces the account's verification in progress. An account can
+// start ten a day. Neither the number nor the name is stored or logged.
+func (c *Client) VerifyCard(ctx context.Context, request *v1.VerifyCardRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/VerifyCard", keyed, request, options...)
+}
+
+// ConfirmCard binds a card with the code that its bank sent. A verification lasts five minutes and allows three attempts.
+func (c *Client) ConfirmCard(ctx context.Context, request *v1.ConfirmCardRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/ConfirmCard", keyed, request, options...)
+}
+
+// SetRepaymentPlan sets a card's plan of dated repayments. Leaving out a scheduled date of its earlier plan needs `replace`. An autopay of
+// the bill waits for it, and one of a fixed amount excludes it (`SCHEDULE_CONFLICT`). A protected wallet sends its `password`
+// in the request. An ordinary account that has a password can call `CheckPassword` first instead.
+func (c *Client) SetRepaymentPlan(ctx context.Context, request *v1.SetRepaymentPlanRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/SetRepaymentPlan", keyed, request, options...)
+}
+
+// CancelRepaymentPlan removes a card's repayment plan. Repayments in progress continue.
+func (c *Client) CancelRepaymentPlan(ctx context.Context, request *v1.CancelRepaymentPlanRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/CancelRepaymentPlan", keyed, request, options...)
+}
+
+// ShareCardReminder shares a card's bill reminders. Each account gets a `paycore.card.owes_shared.v1` event whenever the customer is
+// reminded. On a protected wallet, adding an account needs a `CheckPassword` first.
+func (c *Client) ShareCardReminder(ctx context.Context, request *v1.ShareCardReminderRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/ShareCardReminder", keyed, request, options...)
+}
+
 // CreateCharge creates a charge. It expires if it is not paid within its `ttl`, 7 days by default.
 func (c *Client) CreateCharge(ctx context.Context, request *v1.CreateChargeRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/CreateCharge", keyed, request, options...)
 }
 
-// PayCharge pays a charge in full. A charge can be paid only once. The response names the charge.
+// PayCharge pays a charge in full. A charge can be paid only once. The response names the charge. If the payer has a password,
+// an identity or a daily limit, they apply as to `Pay`.
 func (c *Client) PayCharge(ctx context.Context, request *v1.PayChargeRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/PayCharge", keyed, request, options...)
 }
@@ -417,12 +430,17 @@ func (c *Client) GetPendingBalance(ctx context.Context, request *v1.GetPendingBa
 // in a batch once, however often and in whatever order rows are sent.
 //
 // The call fails with `INVALID_FIELD` and pays nothing unless every row is valid, the rows add up to `amount`,
-// the payer can cover the rows that have no outcome yet, and no row repeats an earlier call's under a new id. After
+// the payer can cover the rows that have no outcome yet, and no such row looks like an earlier payment. After
 // those checks, each row has its own outcome. Resend
-// failed rows with the same ids; if they were rate limited, resend only those rows. Give a rejected row a new id,
-// unless its code is `KEY_REUSED`.
+// failed rows with the same ids; if they were rate limited, resend only those rows. Give a `rejected` row a new id.
+// A row that is `key_in_use` may be paid already.
 func (c *Client) SubmitPayroll(ctx context.Context, request *v1.SubmitPayrollRequest) (*v1.SubmitPayrollResponse, error) {
 	return unary[*v1.SubmitPayrollResponse](ctx, c, "/paycore.v1.Charges/SubmitPayroll", repeatable, request)
+}
+
+// CheckPayroll runs the checks of `SubmitPayroll`, and returns each row's outcome so far. It changes nothing.
+func (c *Client) CheckPayroll(ctx context.Context, request *v1.CheckPayrollRequest) (*v1.CheckPayrollResponse, error) {
+	return unary[*v1.CheckPayrollResponse](ctx, c, "/paycore.v1.Charges/CheckPayroll", read, request)
 }
 
 // SetPayee sets the name that payers see for an account, or the address to which its checkout returns. A merchant key can set
@@ -634,7 +652,7 @@ func (c *Client) CloseCreditLine(ctx context.Context, request *v1.CloseCreditLin
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credit/CloseCreditLine", keyed, request, options...)
 }
 
-// PayWithCredit pays a merchant with credit.
+// PayWithCredit pays a merchant with credit: its charge, or an account that has buckets or the metadata `merchant` = `true`.
 func (c *Client) PayWithCredit(ctx context.Context, request *v1.PayWithCreditRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credit/PayWithCredit", keyed, request, options...)
 }
@@ -649,7 +667,8 @@ func (c *Client) CancelCreditDraw(ctx context.Context, request *v1.CancelCreditD
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credit/CancelCreditDraw", keyed, request, options...)
 }
 
-// RepayCredit repays bills, the open cycle and written-off debt. The rest goes to the wallet.
+// RepayCredit repays bills, the open cycle and written-off debt. The rest goes to the wallet. A repayment by card succeeds once the
+// bank has paid, and gets `PAYMENT_DECLINED` otherwise.
 func (c *Client) RepayCredit(ctx context.Context, request *v1.RepayCreditRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credit/RepayCredit", keyed, request, options...)
 }
@@ -669,7 +688,7 @@ func (c *Client) SettleCreditPlan(ctx context.Context, request *v1.SettleCreditP
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credit/SettleCreditPlan", keyed, request, options...)
 }
 
-// PrepayCreditPlan repays part of a plan early.
+// PrepayCreditPlan repays part of a plan early. If the product charges for that, it needs the `quoted` price.
 func (c *Client) PrepayCreditPlan(ctx context.Context, request *v1.PrepayCreditPlanRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credit/PrepayCreditPlan", keyed, request, options...)
 }
@@ -805,7 +824,8 @@ func (c *Client) IterCreditApplications(ctx context.Context, request *v1.ListCre
 }
 
 // Pay pays an account, a charge or a scanned QR code. Unlike a transfer, it counts against the payer's limits and can be
-// funded by a bound card. A later refund or reversal does not restore the limit.
+// funded by a bound card. It then succeeds only once the bank has paid and the payee has the money, and gets
+// `PAYMENT_DECLINED` otherwise. A later refund or reversal does not restore the limit.
 func (c *Client) Pay(ctx context.Context, request *v1.PayRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/Pay", keyed, request, options...)
 }
@@ -818,6 +838,7 @@ func (c *Client) CreatePaymentCode(ctx context.Context, request *v1.CreatePaymen
 
 // BindCard binds a card to an account. The card number is exchanged for a token at the bank and is never stored or logged.
 // Binding the same card again updates its label, but does not clear `is_others`.
+// Nobody checks the holder, so the card is debited only by a request or a setting that names it.
 // A protected wallet needs `Cards/VerifyCard` instead.
 func (c *Client) BindCard(ctx context.Context, request *v1.BindCardRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/BindCard", keyed, request, options...)
@@ -834,7 +855,7 @@ func (c *Client) UnbindCard(ctx context.Context, request *v1.UnbindCardRequest, 
 }
 
 // SetAutopay sets up monthly autopay for a card, funded by the account. If the account cannot pay, autopay retries for several
-// hours.
+// hours. A request that would reset a setting by leaving it out needs `replace`.
 func (c *Client) SetAutopay(ctx context.Context, request *v1.SetAutopayRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/SetAutopay", keyed, request, options...)
 }
@@ -857,7 +878,8 @@ func (c *Client) SetCustomerLevel(ctx context.Context, request *v1.SetCustomerLe
 }
 
 // SetCustomerIdentity sets the customer's identity verification (KYC) class, which limits payments from the balance. The tenant is
-// responsible for verification; paycore only records the result.
+// responsible for verification; paycore only records the result. Leaving out a check that has passed needs `replace`. A call
+// keeps the owner and the date of birth if it omits them.
 func (c *Client) SetCustomerIdentity(ctx context.Context, request *v1.SetCustomerIdentityRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/SetCustomerIdentity", keyed, request, options...)
 }
@@ -867,7 +889,7 @@ func (c *Client) SetCustomerLimit(ctx context.Context, request *v1.SetCustomerLi
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/SetCustomerLimit", keyed, request, options...)
 }
 
-// SetPassword sets, changes or removes the payment password. Callers other than operators must send the current password. The
+// SetPassword sets, changes or removes the payment password. It needs the current password, unless an operator sends `reset`. The
 // password never reaches the cluster's nodes. A session needs `can_set_first_password` to set a wallet's first one.
 func (c *Client) SetPassword(ctx context.Context, request *v1.SetPasswordRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/SetPassword", keyed, request, options...)
@@ -880,7 +902,9 @@ func (c *Client) SetPassword(ctx context.Context, request *v1.SetPasswordRequest
 // Payment codes need no password. A check does not count for service orders, nor for a protected
 // wallet's requests that have a `password` field.
 //
-// Five wrong attempts in a row lock the password for three hours. Only existing autopays continue during that time.
+// Five wrong attempts in a row lock the password for three hours. Nothing new is paid meanwhile. Debts are still collected:
+// by a credit line's autopay, and by a service order from its second attempt. Card autopays and plans go on, except in a
+// protected wallet.
 func (c *Client) CheckPassword(ctx context.Context, request *v1.CheckPasswordRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Customers/CheckPassword", keyed, request, options...)
 }
@@ -931,7 +955,8 @@ func (c *Client) CreateApiKey(ctx context.Context, request *v1.CreateApiKeyReque
 	return unary[*v1.CreateApiKeyResponse](ctx, c, "/paycore.v1.Directory/CreateApiKey", once, request)
 }
 
-// RevokeApiKey revokes an API key. Every gateway stops accepting it within two seconds.
+// RevokeApiKey revokes an API key, also one of the key file.
+// Every gateway stops accepting it within two seconds.
 func (c *Client) RevokeApiKey(ctx context.Context, request *v1.RevokeApiKeyRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/RevokeApiKey", keyed, request, options...)
 }
@@ -976,8 +1001,8 @@ func (c *Client) WithdrawTable(ctx context.Context, request *v1.WithdrawTableReq
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/WithdrawTable", keyed, request, options...)
 }
 
-// GetTable returns the table in effect at a past, present or future time, given what has been published. `cards`, `payments`,
-// `bank_days` and `charges` fall back to built-in values. Every tenant can read those; other tables need an operator.
+// GetTable returns the table in effect at a past, present or future time, given what has been published. The tables that
+// paycore reads fall back to built-in values. Every tenant can read those; custom tables need an operator.
 func (c *Client) GetTable(ctx context.Context, request *v1.GetTableRequest) (*v1.Table, error) {
 	return unary[*v1.Table](ctx, c, "/paycore.v1.Directory/GetTable", read, request)
 }
@@ -1107,12 +1132,13 @@ func (c *Client) SyncServiceOrder(ctx context.Context, request *v1.SyncServiceOr
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/SyncServiceOrder", keyed, request, options...)
 }
 
-// CollectServiceOrder starts an extra collection attempt for the merchant. The order and its events show the result.
+// CollectServiceOrder makes an extra collection attempt for the merchant. It succeeds once the order is paid, and gets `PAYMENT_DECLINED` if no
+// source pays.
 func (c *Client) CollectServiceOrder(ctx context.Context, request *v1.CollectServiceOrderRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/CollectServiceOrder", keyed, request, options...)
 }
 
-// PayServiceOrder pays a completed order at the customer's request. It waits for the result, unless a card pays.
+// PayServiceOrder pays a completed order at the customer's request. It succeeds once the order is paid, also by card.
 func (c *Client) PayServiceOrder(ctx context.Context, request *v1.PayServiceOrderRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/PayServiceOrder", keyed, request, options...)
 }
@@ -1197,7 +1223,7 @@ func (c *Client) IterScoreChanges(ctx context.Context, request *v1.ListScoreChan
 	return pages(ctx, c.ListScoreChanges, request, (*v1.ListScoreChangesResponse).GetChanges)
 }
 
-// SetScoreInputs supplies social and asset inputs. They count from the next update.
+// SetScoreInputs supplies social and asset inputs, and keeps those that it omits. They count from the next update.
 func (c *Client) SetScoreInputs(ctx context.Context, request *v1.SetScoreInputsRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Scores/SetScoreInputs", keyed, request, options...)
 }
@@ -1212,7 +1238,8 @@ func (c *Client) BlacklistCustomer(ctx context.Context, request *v1.BlacklistCus
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Scores/BlacklistCustomer", keyed, request, options...)
 }
 
-// SubmitAppeal appeals against an incident. Benefits continue until the decision, which is due within 48 hours.
+// SubmitAppeal appeals against an incident. Freezes and the red zone are suspended until the decision, which is due within 48 hours.
+// A blacklisting is suspended only by an appeal against it, and never if the operator made it.
 func (c *Client) SubmitAppeal(ctx context.Context, request *v1.SubmitAppealRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Scores/SubmitAppeal", keyed, request, options...)
 }
@@ -1379,8 +1406,8 @@ func (c *Client) DivideFeed(ctx context.Context, request *v1.DivideFeedRequest) 
 	return unary[*v1.DivideFeedResponse](ctx, c, "/paycore.v1.Feed/DivideFeed", read, request)
 }
 
-// SetTenantEndpoint creates or replaces the tenant's webhook endpoint. A new endpoint receives events from now on. A stopped one also
-// receives those that it missed.
+// SetTenantEndpoint creates or changes the tenant's webhook endpoint, and keeps the settings that the request omits. A new endpoint receives
+// events from now on. A stopped one also receives those that it missed.
 func (c *Client) SetTenantEndpoint(ctx context.Context, request *v1.SetTenantEndpointRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Feed/SetTenantEndpoint", keyed, request, options...)
 }
@@ -1431,7 +1458,8 @@ func (c *Client) GetHousehold(ctx context.Context, request *v1.GetHouseholdReque
 	return unary[*v1.Household](ctx, c, "/paycore.v1.Households/GetHousehold", read, request)
 }
 
-// GetPortfolio sums a page of the tenant's credit lines by product. The pages add up to the portfolio report.
+// GetPortfolio sums all of the tenant's credit lines by product. With a page size or a token it sums one page, for a portfolio that
+// outlasts the deadline.
 func (c *Client) GetPortfolio(ctx context.Context, request *v1.GetPortfolioRequest) (*v1.GetPortfolioResponse, error) {
 	return unary[*v1.GetPortfolioResponse](ctx, c, "/paycore.v1.Lending/GetPortfolio", read, request)
 }
@@ -1523,17 +1551,19 @@ func (c *Client) DownloadPersonalData(ctx context.Context, request *v1.DownloadP
 }
 
 // CreateRepayment creates a repayment and funds it from the payer's account. Repaying a bound card counts against the customer's
-// limits (see `Customers`). Success means that the repayment has started; read it to see whether the money arrived.
+// limits (see `Customers`). It succeeds once the account or the funding card has paid, and gets `PAYMENT_DECLINED` if that
+// card's bank declines. The receiving bank can take days. If it declines, the money goes to the account, with an event.
 func (c *Client) CreateRepayment(ctx context.Context, request *v1.CreateRepaymentRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Repayments/CreateRepayment", keyed, request, options...)
 }
 
-// CreateTopUp tops up an account from a bound card. The account is credited once the bank has paid. Track it with `GetRepayment`.
+// CreateTopUp tops up an account from a bound card. It succeeds once the bank has paid, and gets `PAYMENT_DECLINED` otherwise.
 func (c *Client) CreateTopUp(ctx context.Context, request *v1.CreateTopUpRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Repayments/CreateTopUp", keyed, request, options...)
 }
 
-// CreateWithdrawal withdraws from an account to a bound card, for a fee of 0.1% by default. Track it with `GetRepayment`.
+// CreateWithdrawal withdraws from an account to a bound card, for a fee of 0.1% by default. It succeeds once the account has paid. The
+// receiving bank can take days. If it declines, the money returns to the account, with an event.
 func (c *Client) CreateWithdrawal(ctx context.Context, request *v1.CreateWithdrawalRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Repayments/CreateWithdrawal", keyed, request, options...)
 }

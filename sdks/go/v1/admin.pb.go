@@ -1317,6 +1317,7 @@ type Unclaimed struct {
 	// The amount.
 	Amount *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	// When the credit is next retried. Absent if the receiver can never be credited; only then can the funds be released.
+	// An envelope's share that is not released within a day goes back to its sender.
 	RetryTime     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=retry_time,json=retryTime,proto3" json:"retry_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

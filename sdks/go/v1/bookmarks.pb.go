@@ -189,12 +189,201 @@ func (x *GetBookmarkResponse) GetTenant() uint32 {
 	return 0
 }
 
+// Reads what earlier runs have done: up to 1,024 bookmarks and outcomes in all.
+type LookupProgressRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The names of bookmarks.
+	Bookmarks []string `protobuf:"bytes,1,rep,name=bookmarks,proto3" json:"bookmarks,omitempty"`
+	// Idempotency keys.
+	Outcomes      []*LookupOutcomeRequest `protobuf:"bytes,2,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookupProgressRequest) Reset() {
+	*x = LookupProgressRequest{}
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookupProgressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookupProgressRequest) ProtoMessage() {}
+
+func (x *LookupProgressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookupProgressRequest.ProtoReflect.Descriptor instead.
+func (*LookupProgressRequest) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_bookmarks_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *LookupProgressRequest) GetBookmarks() []string {
+	if x != nil {
+		return x.Bookmarks
+	}
+	return nil
+}
+
+func (x *LookupProgressRequest) GetOutcomes() []*LookupOutcomeRequest {
+	if x != nil {
+		return x.Outcomes
+	}
+	return nil
+}
+
+// The answers, in the order of the request.
+type LookupProgressResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bookmarks.
+	Bookmarks []*GetBookmarkResponse `protobuf:"bytes,1,rep,name=bookmarks,proto3" json:"bookmarks,omitempty"`
+	// The outcomes. That of an unused key has no result.
+	Outcomes      []*Outcome `protobuf:"bytes,2,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookupProgressResponse) Reset() {
+	*x = LookupProgressResponse{}
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookupProgressResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookupProgressResponse) ProtoMessage() {}
+
+func (x *LookupProgressResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookupProgressResponse.ProtoReflect.Descriptor instead.
+func (*LookupProgressResponse) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_bookmarks_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *LookupProgressResponse) GetBookmarks() []*GetBookmarkResponse {
+	if x != nil {
+		return x.Bookmarks
+	}
+	return nil
+}
+
+func (x *LookupProgressResponse) GetOutcomes() []*Outcome {
+	if x != nil {
+		return x.Outcomes
+	}
+	return nil
+}
+
+// Asks for the tenant's secret.
+type GetImportSecretRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetImportSecretRequest) Reset() {
+	*x = GetImportSecretRequest{}
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetImportSecretRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetImportSecretRequest) ProtoMessage() {}
+
+func (x *GetImportSecretRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetImportSecretRequest.ProtoReflect.Descriptor instead.
+func (*GetImportSecretRequest) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_bookmarks_proto_rawDescGZIP(), []int{5}
+}
+
+// The tenant's secret.
+type GetImportSecretResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty below feature level 6, on a gateway without `[passwords]`, and in a cluster that began at level 1.
+	Secret        string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetImportSecretResponse) Reset() {
+	*x = GetImportSecretResponse{}
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (*GetImportSecretResponse) ProtoMessage() {}
+
+func (x *GetImportSecretResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_bookmarks_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetImportSecretResponse.ProtoReflect.Descriptor instead.
+func (*GetImportSecretResponse) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_bookmarks_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *GetImportSecretResponse) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
 var File_paycore_v1_bookmarks_proto protoreflect.FileDescriptor
 
 const file_paycore_v1_bookmarks_proto_rawDesc = "" +
 	"\n" +
 	"\x1apaycore/v1/bookmarks.proto\x12\n" +
-	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"E\n" +
+	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18paycore/v1/options.proto\x1a\x19paycore/v1/payments.proto\x1a\x1apaycore/v1/resources.proto\"E\n" +
 	"\x15CreateBookmarkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\tR\acontent\"(\n" +
@@ -206,10 +395,21 @@ const file_paycore_v1_bookmarks_proto_rawDesc = "" +
 	"createTime\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\rR\x06tenantB\n" +
 	"\n" +
-	"\b_content2\xf4\x01\n" +
+	"\b_content\"\x85\x01\n" +
+	"\x15LookupProgressRequest\x12%\n" +
+	"\tbookmarks\x18\x01 \x03(\tB\a\x8a\xb5\x18\x03 \x80\bR\tbookmarks\x12E\n" +
+	"\boutcomes\x18\x02 \x03(\v2 .paycore.v1.LookupOutcomeRequestB\a\x8a\xb5\x18\x03 \x80\bR\boutcomes\"\x88\x01\n" +
+	"\x16LookupProgressResponse\x12=\n" +
+	"\tbookmarks\x18\x01 \x03(\v2\x1f.paycore.v1.GetBookmarkResponseR\tbookmarks\x12/\n" +
+	"\boutcomes\x18\x02 \x03(\v2\x13.paycore.v1.OutcomeR\boutcomes\"\x18\n" +
+	"\x16GetImportSecretRequest\"9\n" +
+	"\x17GetImportSecretResponse\x12\x1e\n" +
+	"\x06secret\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\x06secret2\xf2\x03\n" +
 	"\tBookmarks\x12o\n" +
 	"\x0eCreateBookmark\x12!.paycore.v1.CreateBookmarkRequest\x1a\x12.paycore.v1.Posted\"&\x8a\xb5\x18\"\x1a Only file imports use bookmarks.\x12v\n" +
-	"\vGetBookmark\x12\x1e.paycore.v1.GetBookmarkRequest\x1a\x1f.paycore.v1.GetBookmarkResponse\"&\x8a\xb5\x18\"\x1a Only file imports use bookmarks.B\"\n" +
+	"\vGetBookmark\x12\x1e.paycore.v1.GetBookmarkRequest\x1a\x1f.paycore.v1.GetBookmarkResponse\"&\x8a\xb5\x18\"\x1a Only file imports use bookmarks.\x12{\n" +
+	"\x0fGetImportSecret\x12\".paycore.v1.GetImportSecretRequest\x1a#.paycore.v1.GetImportSecretResponse\"\x1f\x8a\xb5\x18\x1b\x1a\x19Only file imports use it.\x12\x7f\n" +
+	"\x0eLookupProgress\x12!.paycore.v1.LookupProgressRequest\x1a\".paycore.v1.LookupProgressResponse\"&\x8a\xb5\x18\"\x1a Only file imports use bookmarks.B\"\n" +
 	"\n" +
 	"paycore.v1Z\x14paycore/v1;paycorev1b\x06proto3"
 
@@ -225,25 +425,38 @@ func file_paycore_v1_bookmarks_proto_rawDescGZIP() []byte {
 	return file_paycore_v1_bookmarks_proto_rawDescData
 }
 
-var file_paycore_v1_bookmarks_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_paycore_v1_bookmarks_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_paycore_v1_bookmarks_proto_goTypes = []any{
-	(*CreateBookmarkRequest)(nil), // 0: paycore.v1.CreateBookmarkRequest
-	(*GetBookmarkRequest)(nil),    // 1: paycore.v1.GetBookmarkRequest
-	(*GetBookmarkResponse)(nil),   // 2: paycore.v1.GetBookmarkResponse
-	(*timestamppb.Timestamp)(nil), // 3: google.protobuf.Timestamp
-	(*Posted)(nil),                // 4: paycore.v1.Posted
+	(*CreateBookmarkRequest)(nil),   // 0: paycore.v1.CreateBookmarkRequest
+	(*GetBookmarkRequest)(nil),      // 1: paycore.v1.GetBookmarkRequest
+	(*GetBookmarkResponse)(nil),     // 2: paycore.v1.GetBookmarkResponse
+	(*LookupProgressRequest)(nil),   // 3: paycore.v1.LookupProgressRequest
+	(*LookupProgressResponse)(nil),  // 4: paycore.v1.LookupProgressResponse
+	(*GetImportSecretRequest)(nil),  // 5: paycore.v1.GetImportSecretRequest
+	(*GetImportSecretResponse)(nil), // 6: paycore.v1.GetImportSecretResponse
+	(*timestamppb.Timestamp)(nil),   // 7: google.protobuf.Timestamp
+	(*LookupOutcomeRequest)(nil),    // 8: paycore.v1.LookupOutcomeRequest
+	(*Outcome)(nil),                 // 9: paycore.v1.Outcome
+	(*Posted)(nil),                  // 10: paycore.v1.Posted
 }
 var file_paycore_v1_bookmarks_proto_depIdxs = []int32{
-	3, // 0: paycore.v1.GetBookmarkResponse.create_time:type_name -> google.protobuf.Timestamp
-	0, // 1: paycore.v1.Bookmarks.CreateBookmark:input_type -> paycore.v1.CreateBookmarkRequest
-	1, // 2: paycore.v1.Bookmarks.GetBookmark:input_type -> paycore.v1.GetBookmarkRequest
-	4, // 3: paycore.v1.Bookmarks.CreateBookmark:output_type -> paycore.v1.Posted
-	2, // 4: paycore.v1.Bookmarks.GetBookmark:output_type -> paycore.v1.GetBookmarkResponse
-	3, // [3:5] is the sub-list for method output_type
-	1, // [1:3] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	7,  // 0: paycore.v1.GetBookmarkResponse.create_time:type_name -> google.protobuf.Timestamp
+	8,  // 1: paycore.v1.LookupProgressRequest.outcomes:type_name -> paycore.v1.LookupOutcomeRequest
+	2,  // 2: paycore.v1.LookupProgressResponse.bookmarks:type_name -> paycore.v1.GetBookmarkResponse
+	9,  // 3: paycore.v1.LookupProgressResponse.outcomes:type_name -> paycore.v1.Outcome
+	0,  // 4: paycore.v1.Bookmarks.CreateBookmark:input_type -> paycore.v1.CreateBookmarkRequest
+	1,  // 5: paycore.v1.Bookmarks.GetBookmark:input_type -> paycore.v1.GetBookmarkRequest
+	5,  // 6: paycore.v1.Bookmarks.GetImportSecret:input_type -> paycore.v1.GetImportSecretRequest
+	3,  // 7: paycore.v1.Bookmarks.LookupProgress:input_type -> paycore.v1.LookupProgressRequest
+	10, // 8: paycore.v1.Bookmarks.CreateBookmark:output_type -> paycore.v1.Posted
+	2,  // 9: paycore.v1.Bookmarks.GetBookmark:output_type -> paycore.v1.GetBookmarkResponse
+	6,  // 10: paycore.v1.Bookmarks.GetImportSecret:output_type -> paycore.v1.GetImportSecretResponse
+	4,  // 11: paycore.v1.Bookmarks.LookupProgress:output_type -> paycore.v1.LookupProgressResponse
+	8,  // [8:12] is the sub-list for method output_type
+	4,  // [4:8] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_bookmarks_proto_init() }
@@ -252,6 +465,7 @@ func file_paycore_v1_bookmarks_proto_init() {
 		return
 	}
 	file_paycore_v1_options_proto_init()
+	file_paycore_v1_payments_proto_init()
 	file_paycore_v1_resources_proto_init()
 	file_paycore_v1_bookmarks_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
@@ -260,7 +474,7 @@ func file_paycore_v1_bookmarks_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_bookmarks_proto_rawDesc), len(file_paycore_v1_bookmarks_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -339,7 +339,9 @@ type SetRepaymentPlanRequest struct {
 	// Another card of the account that pays, at the fee in force on each day. Empty pays from the balance.
 	FromCard string `protobuf:"bytes,4,opt,name=from_card,json=fromCard,proto3" json:"from_card,omitempty"`
 	// The payment password, as consent to exactly this request. A protected wallet needs it.
-	Password      string `protobuf:"bytes,5,opt,name=password,proto3" json:"password,omitempty"`
+	Password string `protobuf:"bytes,5,opt,name=password,proto3" json:"password,omitempty"`
+	// Drops the scheduled dates and the `from_card` of the card's plan that the request omits. Without it, that is refused.
+	Replace       bool `protobuf:"varint,6,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -403,6 +405,13 @@ func (x *SetRepaymentPlanRequest) GetPassword() string {
 		return x.Password
 	}
 	return ""
+}
+
+func (x *SetRepaymentPlanRequest) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
 }
 
 // One repayment of a new plan.
@@ -732,14 +741,15 @@ const file_paycore_v1_cards_proto_rawDesc = "" +
 	"\x05label\x18\x03 \x01(\tR\x05label\x12;\n" +
 	"\vexpire_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"expireTime\x12#\n" +
-	"\rattempts_left\x18\x05 \x01(\rR\fattemptsLeft\"\xd7\x01\n" +
+	"\rattempts_left\x18\x05 \x01(\rR\fattemptsLeft\"\xf1\x01\n" +
 	"\x17SetRepaymentPlanRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12>\n" +
 	"\aentries\x18\x03 \x03(\v2\x18.paycore.v1.NewPlanEntryB\n" +
 	"\x8a\xb5\x18\x06\b\x01\x18\x01 \fR\aentries\x12\x1b\n" +
 	"\tfrom_card\x18\x04 \x01(\tR\bfromCard\x12\"\n" +
-	"\bpassword\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\"\x80\x01\n" +
+	"\bpassword\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\x12\x18\n" +
+	"\areplace\x18\x06 \x01(\bR\areplace\"\x80\x01\n" +
 	"\fNewPlanEntry\x12=\n" +
 	"\bdue_time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\b\x01R\adueTime\x121\n" +
 	"\x06amount\x18\x02 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\"Y\n" +

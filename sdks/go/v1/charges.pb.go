@@ -1363,9 +1363,11 @@ type SubmitPayrollRequest struct {
 	Amount *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	// 1 to 8,192 rows.
 	Rows []*PayrollRow `protobuf:"bytes,4,rep,name=rows,proto3" json:"rows,omitempty"`
-	// Pay a new id although the batch has sent its account the same amount under an id that this call lacks.
-	// Also pay rows that look like those of another batch.
-	AllowRepeats  bool `protobuf:"varint,5,opt,name=allow_repeats,json=allowRepeats,proto3" json:"allow_repeats,omitempty"`
+	// Pay new rows although they look like earlier payments.
+	AllowRepeats bool `protobuf:"varint,5,opt,name=allow_repeats,json=allowRepeats,proto3" json:"allow_repeats,omitempty"`
+	// The call is the batch's current list, and no further part of it. A paid row under a new id is then replayed instead of
+	// refused, and the batch never pays more than the largest such `amount`. `paycore payroll` sets it.
+	WholeBatch    bool `protobuf:"varint,6,opt,name=whole_batch,json=wholeBatch,proto3" json:"whole_batch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1435,6 +1437,160 @@ func (x *SubmitPayrollRequest) GetAllowRepeats() bool {
 	return false
 }
 
+func (x *SubmitPayrollRequest) GetWholeBatch() bool {
+	if x != nil {
+		return x.WholeBatch
+	}
+	return false
+}
+
+// Tries a payroll.
+type CheckPayrollRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The call that would be sent.
+	Payroll       *SubmitPayrollRequest `protobuf:"bytes,1,opt,name=payroll,proto3" json:"payroll,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckPayrollRequest) Reset() {
+	*x = CheckPayrollRequest{}
+	mi := &file_paycore_v1_charges_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckPayrollRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckPayrollRequest) ProtoMessage() {}
+
+func (x *CheckPayrollRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_charges_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckPayrollRequest.ProtoReflect.Descriptor instead.
+func (*CheckPayrollRequest) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_charges_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *CheckPayrollRequest) GetPayroll() *SubmitPayrollRequest {
+	if x != nil {
+		return x.Payroll
+	}
+	return nil
+}
+
+// What has become of a payroll's rows.
+type CheckPayrollResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One for each row, in request order.
+	Rows          []*CheckedPayrollRow `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckPayrollResponse) Reset() {
+	*x = CheckPayrollResponse{}
+	mi := &file_paycore_v1_charges_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckPayrollResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckPayrollResponse) ProtoMessage() {}
+
+func (x *CheckPayrollResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_charges_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckPayrollResponse.ProtoReflect.Descriptor instead.
+func (*CheckPayrollResponse) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_charges_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *CheckPayrollResponse) GetRows() []*CheckedPayrollRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+// What has become of one row.
+type CheckedPayrollRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It has no result if the row is still to pay.
+	Outcome *Outcome `protobuf:"bytes,1,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// Whether an earlier call had the row under another id.
+	HasNewId      bool `protobuf:"varint,2,opt,name=has_new_id,json=hasNewId,proto3" json:"has_new_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckedPayrollRow) Reset() {
+	*x = CheckedPayrollRow{}
+	mi := &file_paycore_v1_charges_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckedPayrollRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckedPayrollRow) ProtoMessage() {}
+
+func (x *CheckedPayrollRow) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_charges_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckedPayrollRow.ProtoReflect.Descriptor instead.
+func (*CheckedPayrollRow) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_charges_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *CheckedPayrollRow) GetOutcome() *Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
+}
+
+func (x *CheckedPayrollRow) GetHasNewId() bool {
+	if x != nil {
+		return x.HasNewId
+	}
+	return false
+}
+
 // One transfer of a payroll.
 type PayrollRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1450,7 +1606,7 @@ type PayrollRow struct {
 
 func (x *PayrollRow) Reset() {
 	*x = PayrollRow{}
-	mi := &file_paycore_v1_charges_proto_msgTypes[16]
+	mi := &file_paycore_v1_charges_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1462,7 +1618,7 @@ func (x *PayrollRow) String() string {
 func (*PayrollRow) ProtoMessage() {}
 
 func (x *PayrollRow) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_charges_proto_msgTypes[16]
+	mi := &file_paycore_v1_charges_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1475,7 +1631,7 @@ func (x *PayrollRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PayrollRow.ProtoReflect.Descriptor instead.
 func (*PayrollRow) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_charges_proto_rawDescGZIP(), []int{16}
+	return file_paycore_v1_charges_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PayrollRow) GetId() string {
@@ -1510,7 +1666,7 @@ type SubmitPayrollResponse struct {
 
 func (x *SubmitPayrollResponse) Reset() {
 	*x = SubmitPayrollResponse{}
-	mi := &file_paycore_v1_charges_proto_msgTypes[17]
+	mi := &file_paycore_v1_charges_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1522,7 +1678,7 @@ func (x *SubmitPayrollResponse) String() string {
 func (*SubmitPayrollResponse) ProtoMessage() {}
 
 func (x *SubmitPayrollResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_charges_proto_msgTypes[17]
+	mi := &file_paycore_v1_charges_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1535,7 +1691,7 @@ func (x *SubmitPayrollResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitPayrollResponse.ProtoReflect.Descriptor instead.
 func (*SubmitPayrollResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_charges_proto_rawDescGZIP(), []int{17}
+	return file_paycore_v1_charges_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SubmitPayrollResponse) GetOutcomes() []*Outcome {
@@ -1665,15 +1821,25 @@ const file_paycore_v1_charges_proto_rawDesc = "" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\acharges\x18\x02 \x01(\rR\acharges\x123\n" +
 	"\apending\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\apending\x128\n" +
-	"\bposition\x18\x04 \x01(\v2\x14.paycore.v1.PositionB\x06\x8a\xb5\x18\x02\b\x01R\bposition\"\x85\x02\n" +
+	"\bposition\x18\x04 \x01(\v2\x14.paycore.v1.PositionB\x06\x8a\xb5\x18\x02\b\x01R\bposition\"\xa6\x02\n" +
 	"\x14SubmitPayrollRequest\x12+\n" +
 	"\rpayer_account\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\fpayerAccount\x12 \n" +
 	"\x05batch\x18\x02 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06\b\x01\x18\x01 @R\x05batch\x121\n" +
 	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x127\n" +
 	"\x04rows\x18\x04 \x03(\v2\x16.paycore.v1.PayrollRowB\v\x8a\xb5\x18\a\b\x01\x18\x01 \x80@R\x04rows\x12#\n" +
-	"\rallow_repeats\x18\x05 \x01(\bR\fallowRepeats:\r\x8a\xb5\x18\t\n" +
-	"\aPayroll\"k\n" +
+	"\rallow_repeats\x18\x05 \x01(\bR\fallowRepeats\x12\x1f\n" +
+	"\vwhole_batch\x18\x06 \x01(\bR\n" +
+	"wholeBatch:\r\x8a\xb5\x18\t\n" +
+	"\aPayroll\"Q\n" +
+	"\x13CheckPayrollRequest\x12:\n" +
+	"\apayroll\x18\x01 \x01(\v2 .paycore.v1.SubmitPayrollRequestR\apayroll\"I\n" +
+	"\x14CheckPayrollResponse\x121\n" +
+	"\x04rows\x18\x01 \x03(\v2\x1d.paycore.v1.CheckedPayrollRowR\x04rows\"`\n" +
+	"\x11CheckedPayrollRow\x12-\n" +
+	"\aoutcome\x18\x01 \x01(\v2\x13.paycore.v1.OutcomeR\aoutcome\x12\x1c\n" +
+	"\n" +
+	"has_new_id\x18\x02 \x01(\bR\bhasNewId\"k\n" +
 	"\n" +
 	"PayrollRow\x12\x1a\n" +
 	"\x02id\x18\x01 \x01(\tB\n" +
@@ -1689,7 +1855,7 @@ const file_paycore_v1_charges_proto_rawDesc = "" +
 	"\x13CHARGE_STATE_UNPAID\x10\x01\x12\x17\n" +
 	"\x13CHARGE_STATE_CLOSED\x10\x02\x12\x15\n" +
 	"\x11CHARGE_STATE_PAID\x10\x03\x12\x18\n" +
-	"\x14CHARGE_STATE_SETTLED\x10\x042\xb2\x0e\n" +
+	"\x14CHARGE_STATE_SETTLED\x10\x042\xbc\x0f\n" +
 	"\aCharges\x12n\n" +
 	"\fCreateCharge\x12\x1f.paycore.v1.CreateChargeRequest\x1a\x12.paycore.v1.Posted\")\x8a\xb5\x18\x0f \x01\x12\v/v1/charges\x9a\xb5\x18\x12\n" +
 	"\x10merchant_account\x12]\n" +
@@ -1722,7 +1888,8 @@ const file_paycore_v1_charges_proto_rawDesc = "" +
 	"\x11GetPendingBalance\x12$.paycore.v1.GetPendingBalanceRequest\x1a\x1a.paycore.v1.PendingBalance\"D\x8a\xb5\x183*\x0fpending_balance\n" +
 	" /v1/{account=accounts/*}/pending\x9a\xb5\x18\t\n" +
 	"\aaccount\x12}\n" +
-	"\rSubmitPayroll\x12 .paycore.v1.SubmitPayrollRequest\x1a!.paycore.v1.SubmitPayrollResponse\"'\x8a\xb5\x18#*\apay_all2\aBatches@\x80 \x12\f/v1/payrollsB\"\n" +
+	"\rSubmitPayroll\x12 .paycore.v1.SubmitPayrollRequest\x1a!.paycore.v1.SubmitPayrollResponse\"'\x8a\xb5\x18#*\apay_all2\aBatches@\x80 \x12\f/v1/payrolls\x12\x87\x01\n" +
+	"\fCheckPayroll\x12\x1f.paycore.v1.CheckPayrollRequest\x1a .paycore.v1.CheckPayrollResponse\"4\x8a\xb5\x180\x1a.Only the dry run of `paycore payroll` uses it.B\"\n" +
 	"\n" +
 	"paycore.v1Z\x14paycore/v1;paycorev1b\x06proto3"
 
@@ -1739,7 +1906,7 @@ func file_paycore_v1_charges_proto_rawDescGZIP() []byte {
 }
 
 var file_paycore_v1_charges_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_paycore_v1_charges_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_paycore_v1_charges_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_paycore_v1_charges_proto_goTypes = []any{
 	(ChargeState)(0),                 // 0: paycore.v1.ChargeState
 	(*CreateChargeRequest)(nil),      // 1: paycore.v1.CreateChargeRequest
@@ -1758,83 +1925,91 @@ var file_paycore_v1_charges_proto_goTypes = []any{
 	(*PendingBalance)(nil),           // 14: paycore.v1.PendingBalance
 	(*Bucket)(nil),                   // 15: paycore.v1.Bucket
 	(*SubmitPayrollRequest)(nil),     // 16: paycore.v1.SubmitPayrollRequest
-	(*PayrollRow)(nil),               // 17: paycore.v1.PayrollRow
-	(*SubmitPayrollResponse)(nil),    // 18: paycore.v1.SubmitPayrollResponse
-	nil,                              // 19: paycore.v1.CreateChargeRequest.MetadataEntry
-	nil,                              // 20: paycore.v1.CollectChargeRequest.MetadataEntry
-	nil,                              // 21: paycore.v1.RefundChargeRequest.MetadataEntry
-	nil,                              // 22: paycore.v1.Charge.MetadataEntry
-	(*Money)(nil),                    // 23: paycore.v1.Money
-	(*durationpb.Duration)(nil),      // 24: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),    // 25: google.protobuf.Timestamp
-	(*Position)(nil),                 // 26: paycore.v1.Position
-	(*Outcome)(nil),                  // 27: paycore.v1.Outcome
-	(*GetRefundRequest)(nil),         // 28: paycore.v1.GetRefundRequest
-	(*FindRefundRequest)(nil),        // 29: paycore.v1.FindRefundRequest
-	(*Posted)(nil),                   // 30: paycore.v1.Posted
-	(*Refund)(nil),                   // 31: paycore.v1.Refund
+	(*CheckPayrollRequest)(nil),      // 17: paycore.v1.CheckPayrollRequest
+	(*CheckPayrollResponse)(nil),     // 18: paycore.v1.CheckPayrollResponse
+	(*CheckedPayrollRow)(nil),        // 19: paycore.v1.CheckedPayrollRow
+	(*PayrollRow)(nil),               // 20: paycore.v1.PayrollRow
+	(*SubmitPayrollResponse)(nil),    // 21: paycore.v1.SubmitPayrollResponse
+	nil,                              // 22: paycore.v1.CreateChargeRequest.MetadataEntry
+	nil,                              // 23: paycore.v1.CollectChargeRequest.MetadataEntry
+	nil,                              // 24: paycore.v1.RefundChargeRequest.MetadataEntry
+	nil,                              // 25: paycore.v1.Charge.MetadataEntry
+	(*Money)(nil),                    // 26: paycore.v1.Money
+	(*durationpb.Duration)(nil),      // 27: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),    // 28: google.protobuf.Timestamp
+	(*Position)(nil),                 // 29: paycore.v1.Position
+	(*Outcome)(nil),                  // 30: paycore.v1.Outcome
+	(*GetRefundRequest)(nil),         // 31: paycore.v1.GetRefundRequest
+	(*FindRefundRequest)(nil),        // 32: paycore.v1.FindRefundRequest
+	(*Posted)(nil),                   // 33: paycore.v1.Posted
+	(*Refund)(nil),                   // 34: paycore.v1.Refund
 }
 var file_paycore_v1_charges_proto_depIdxs = []int32{
-	23, // 0: paycore.v1.CreateChargeRequest.amount:type_name -> paycore.v1.Money
-	24, // 1: paycore.v1.CreateChargeRequest.ttl:type_name -> google.protobuf.Duration
-	19, // 2: paycore.v1.CreateChargeRequest.metadata:type_name -> paycore.v1.CreateChargeRequest.MetadataEntry
-	23, // 3: paycore.v1.PayChargeRequest.amount:type_name -> paycore.v1.Money
-	23, // 4: paycore.v1.CollectChargeRequest.amount:type_name -> paycore.v1.Money
-	20, // 5: paycore.v1.CollectChargeRequest.metadata:type_name -> paycore.v1.CollectChargeRequest.MetadataEntry
-	21, // 6: paycore.v1.RefundChargeRequest.metadata:type_name -> paycore.v1.RefundChargeRequest.MetadataEntry
+	26, // 0: paycore.v1.CreateChargeRequest.amount:type_name -> paycore.v1.Money
+	27, // 1: paycore.v1.CreateChargeRequest.ttl:type_name -> google.protobuf.Duration
+	22, // 2: paycore.v1.CreateChargeRequest.metadata:type_name -> paycore.v1.CreateChargeRequest.MetadataEntry
+	26, // 3: paycore.v1.PayChargeRequest.amount:type_name -> paycore.v1.Money
+	26, // 4: paycore.v1.CollectChargeRequest.amount:type_name -> paycore.v1.Money
+	23, // 5: paycore.v1.CollectChargeRequest.metadata:type_name -> paycore.v1.CollectChargeRequest.MetadataEntry
+	24, // 6: paycore.v1.RefundChargeRequest.metadata:type_name -> paycore.v1.RefundChargeRequest.MetadataEntry
 	6,  // 7: paycore.v1.ShareChargeRequest.shares:type_name -> paycore.v1.ChargeShare
-	23, // 8: paycore.v1.ReturnShareRequest.amount:type_name -> paycore.v1.Money
-	23, // 9: paycore.v1.Charge.amount:type_name -> paycore.v1.Money
+	26, // 8: paycore.v1.ReturnShareRequest.amount:type_name -> paycore.v1.Money
+	26, // 9: paycore.v1.Charge.amount:type_name -> paycore.v1.Money
 	0,  // 10: paycore.v1.Charge.state:type_name -> paycore.v1.ChargeState
-	23, // 11: paycore.v1.Charge.refunded:type_name -> paycore.v1.Money
-	23, // 12: paycore.v1.Charge.shared:type_name -> paycore.v1.Money
-	23, // 13: paycore.v1.Charge.fee:type_name -> paycore.v1.Money
-	25, // 14: paycore.v1.Charge.expire_time:type_name -> google.protobuf.Timestamp
-	26, // 15: paycore.v1.Charge.position:type_name -> paycore.v1.Position
-	24, // 16: paycore.v1.Charge.ttl:type_name -> google.protobuf.Duration
-	22, // 17: paycore.v1.Charge.metadata:type_name -> paycore.v1.Charge.MetadataEntry
-	25, // 18: paycore.v1.Charge.create_time:type_name -> google.protobuf.Timestamp
-	25, // 19: paycore.v1.Charge.pay_time:type_name -> google.protobuf.Timestamp
-	23, // 20: paycore.v1.PendingBalance.pending:type_name -> paycore.v1.Money
+	26, // 11: paycore.v1.Charge.refunded:type_name -> paycore.v1.Money
+	26, // 12: paycore.v1.Charge.shared:type_name -> paycore.v1.Money
+	26, // 13: paycore.v1.Charge.fee:type_name -> paycore.v1.Money
+	28, // 14: paycore.v1.Charge.expire_time:type_name -> google.protobuf.Timestamp
+	29, // 15: paycore.v1.Charge.position:type_name -> paycore.v1.Position
+	27, // 16: paycore.v1.Charge.ttl:type_name -> google.protobuf.Duration
+	25, // 17: paycore.v1.Charge.metadata:type_name -> paycore.v1.Charge.MetadataEntry
+	28, // 18: paycore.v1.Charge.create_time:type_name -> google.protobuf.Timestamp
+	28, // 19: paycore.v1.Charge.pay_time:type_name -> google.protobuf.Timestamp
+	26, // 20: paycore.v1.PendingBalance.pending:type_name -> paycore.v1.Money
 	15, // 21: paycore.v1.PendingBalance.buckets:type_name -> paycore.v1.Bucket
-	23, // 22: paycore.v1.Bucket.pending:type_name -> paycore.v1.Money
-	26, // 23: paycore.v1.Bucket.position:type_name -> paycore.v1.Position
-	23, // 24: paycore.v1.SubmitPayrollRequest.amount:type_name -> paycore.v1.Money
-	17, // 25: paycore.v1.SubmitPayrollRequest.rows:type_name -> paycore.v1.PayrollRow
-	27, // 26: paycore.v1.SubmitPayrollResponse.outcomes:type_name -> paycore.v1.Outcome
-	1,  // 27: paycore.v1.Charges.CreateCharge:input_type -> paycore.v1.CreateChargeRequest
-	2,  // 28: paycore.v1.Charges.PayCharge:input_type -> paycore.v1.PayChargeRequest
-	3,  // 29: paycore.v1.Charges.CollectCharge:input_type -> paycore.v1.CollectChargeRequest
-	4,  // 30: paycore.v1.Charges.CloseCharge:input_type -> paycore.v1.CloseChargeRequest
-	5,  // 31: paycore.v1.Charges.RefundCharge:input_type -> paycore.v1.RefundChargeRequest
-	7,  // 32: paycore.v1.Charges.ShareCharge:input_type -> paycore.v1.ShareChargeRequest
-	8,  // 33: paycore.v1.Charges.ReturnShare:input_type -> paycore.v1.ReturnShareRequest
-	9,  // 34: paycore.v1.Charges.SettleCharge:input_type -> paycore.v1.SettleChargeRequest
-	10, // 35: paycore.v1.Charges.GetCharge:input_type -> paycore.v1.GetChargeRequest
-	11, // 36: paycore.v1.Charges.FindCharge:input_type -> paycore.v1.FindChargeRequest
-	28, // 37: paycore.v1.Charges.GetRefund:input_type -> paycore.v1.GetRefundRequest
-	29, // 38: paycore.v1.Charges.FindRefund:input_type -> paycore.v1.FindRefundRequest
-	13, // 39: paycore.v1.Charges.GetPendingBalance:input_type -> paycore.v1.GetPendingBalanceRequest
-	16, // 40: paycore.v1.Charges.SubmitPayroll:input_type -> paycore.v1.SubmitPayrollRequest
-	30, // 41: paycore.v1.Charges.CreateCharge:output_type -> paycore.v1.Posted
-	30, // 42: paycore.v1.Charges.PayCharge:output_type -> paycore.v1.Posted
-	30, // 43: paycore.v1.Charges.CollectCharge:output_type -> paycore.v1.Posted
-	30, // 44: paycore.v1.Charges.CloseCharge:output_type -> paycore.v1.Posted
-	30, // 45: paycore.v1.Charges.RefundCharge:output_type -> paycore.v1.Posted
-	30, // 46: paycore.v1.Charges.ShareCharge:output_type -> paycore.v1.Posted
-	30, // 47: paycore.v1.Charges.ReturnShare:output_type -> paycore.v1.Posted
-	30, // 48: paycore.v1.Charges.SettleCharge:output_type -> paycore.v1.Posted
-	12, // 49: paycore.v1.Charges.GetCharge:output_type -> paycore.v1.Charge
-	12, // 50: paycore.v1.Charges.FindCharge:output_type -> paycore.v1.Charge
-	31, // 51: paycore.v1.Charges.GetRefund:output_type -> paycore.v1.Refund
-	31, // 52: paycore.v1.Charges.FindRefund:output_type -> paycore.v1.Refund
-	14, // 53: paycore.v1.Charges.GetPendingBalance:output_type -> paycore.v1.PendingBalance
-	18, // 54: paycore.v1.Charges.SubmitPayroll:output_type -> paycore.v1.SubmitPayrollResponse
-	41, // [41:55] is the sub-list for method output_type
-	27, // [27:41] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	26, // 22: paycore.v1.Bucket.pending:type_name -> paycore.v1.Money
+	29, // 23: paycore.v1.Bucket.position:type_name -> paycore.v1.Position
+	26, // 24: paycore.v1.SubmitPayrollRequest.amount:type_name -> paycore.v1.Money
+	20, // 25: paycore.v1.SubmitPayrollRequest.rows:type_name -> paycore.v1.PayrollRow
+	16, // 26: paycore.v1.CheckPayrollRequest.payroll:type_name -> paycore.v1.SubmitPayrollRequest
+	19, // 27: paycore.v1.CheckPayrollResponse.rows:type_name -> paycore.v1.CheckedPayrollRow
+	30, // 28: paycore.v1.CheckedPayrollRow.outcome:type_name -> paycore.v1.Outcome
+	30, // 29: paycore.v1.SubmitPayrollResponse.outcomes:type_name -> paycore.v1.Outcome
+	1,  // 30: paycore.v1.Charges.CreateCharge:input_type -> paycore.v1.CreateChargeRequest
+	2,  // 31: paycore.v1.Charges.PayCharge:input_type -> paycore.v1.PayChargeRequest
+	3,  // 32: paycore.v1.Charges.CollectCharge:input_type -> paycore.v1.CollectChargeRequest
+	4,  // 33: paycore.v1.Charges.CloseCharge:input_type -> paycore.v1.CloseChargeRequest
+	5,  // 34: paycore.v1.Charges.RefundCharge:input_type -> paycore.v1.RefundChargeRequest
+	7,  // 35: paycore.v1.Charges.ShareCharge:input_type -> paycore.v1.ShareChargeRequest
+	8,  // 36: paycore.v1.Charges.ReturnShare:input_type -> paycore.v1.ReturnShareRequest
+	9,  // 37: paycore.v1.Charges.SettleCharge:input_type -> paycore.v1.SettleChargeRequest
+	10, // 38: paycore.v1.Charges.GetCharge:input_type -> paycore.v1.GetChargeRequest
+	11, // 39: paycore.v1.Charges.FindCharge:input_type -> paycore.v1.FindChargeRequest
+	31, // 40: paycore.v1.Charges.GetRefund:input_type -> paycore.v1.GetRefundRequest
+	32, // 41: paycore.v1.Charges.FindRefund:input_type -> paycore.v1.FindRefundRequest
+	13, // 42: paycore.v1.Charges.GetPendingBalance:input_type -> paycore.v1.GetPendingBalanceRequest
+	16, // 43: paycore.v1.Charges.SubmitPayroll:input_type -> paycore.v1.SubmitPayrollRequest
+	17, // 44: paycore.v1.Charges.CheckPayroll:input_type -> paycore.v1.CheckPayrollRequest
+	33, // 45: paycore.v1.Charges.CreateCharge:output_type -> paycore.v1.Posted
+	33, // 46: paycore.v1.Charges.PayCharge:output_type -> paycore.v1.Posted
+	33, // 47: paycore.v1.Charges.CollectCharge:output_type -> paycore.v1.Posted
+	33, // 48: paycore.v1.Charges.CloseCharge:output_type -> paycore.v1.Posted
+	33, // 49: paycore.v1.Charges.RefundCharge:output_type -> paycore.v1.Posted
+	33, // 50: paycore.v1.Charges.ShareCharge:output_type -> paycore.v1.Posted
+	33, // 51: paycore.v1.Charges.ReturnShare:output_type -> paycore.v1.Posted
+	33, // 52: paycore.v1.Charges.SettleCharge:output_type -> paycore.v1.Posted
+	12, // 53: paycore.v1.Charges.GetCharge:output_type -> paycore.v1.Charge
+	12, // 54: paycore.v1.Charges.FindCharge:output_type -> paycore.v1.Charge
+	34, // 55: paycore.v1.Charges.GetRefund:output_type -> paycore.v1.Refund
+	34, // 56: paycore.v1.Charges.FindRefund:output_type -> paycore.v1.Refund
+	14, // 57: paycore.v1.Charges.GetPendingBalance:output_type -> paycore.v1.PendingBalance
+	21, // 58: paycore.v1.Charges.SubmitPayroll:output_type -> paycore.v1.SubmitPayrollResponse
+	18, // 59: paycore.v1.Charges.CheckPayroll:output_type -> paycore.v1.CheckPayrollResponse
+	45, // [45:60] is the sub-list for method output_type
+	30, // [30:45] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_charges_proto_init() }
@@ -1853,7 +2028,7 @@ func file_paycore_v1_charges_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_charges_proto_rawDesc), len(file_paycore_v1_charges_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   22,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -78,6 +78,59 @@ func (CredentialKind) EnumDescriptor() ([]byte, []int) {
 	return file_paycore_v1_credentials_proto_rawDescGZIP(), []int{0}
 }
 
+// What the revocation of a key does to what that key may have created or read.
+type CredentialAction int32
+
+const (
+	// Not set.
+	CredentialAction_CREDENTIAL_ACTION_UNSPECIFIED CredentialAction = 0
+	// It stays valid, as for a routine rotation.
+	CredentialAction_CREDENTIAL_ACTION_KEEP CredentialAction = 1
+	// The key has leaked, so all of it ends. A webhook endpoint stops, and gets new keys.
+	CredentialAction_CREDENTIAL_ACTION_END CredentialAction = 2
+)
+
+// Enum value maps for CredentialAction.
+var (
+	CredentialAction_name = map[int32]string{
+		0: "CREDENTIAL_ACTION_UNSPECIFIED",
+		1: "CREDENTIAL_ACTION_KEEP",
+		2: "CREDENTIAL_ACTION_END",
+	}
+	CredentialAction_value = map[string]int32{
+		"CREDENTIAL_ACTION_UNSPECIFIED": 0,
+		"CREDENTIAL_ACTION_KEEP":        1,
+		"CREDENTIAL_ACTION_END":         2,
+	}
+)
+
+func (x CredentialAction) Enum() *CredentialAction {
+	p := new(CredentialAction)
+	*p = x
+	return p
+}
+
+func (x CredentialAction) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CredentialAction) Descriptor() protoreflect.EnumDescriptor {
+	return file_paycore_v1_credentials_proto_enumTypes[1].Descriptor()
+}
+
+func (CredentialAction) Type() protoreflect.EnumType {
+	return &file_paycore_v1_credentials_proto_enumTypes[1]
+}
+
+func (x CredentialAction) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CredentialAction.Descriptor instead.
+func (CredentialAction) EnumDescriptor() ([]byte, []int) {
+	return file_paycore_v1_credentials_proto_rawDescGZIP(), []int{1}
+}
+
 // Creates a customer session.
 type CreateCustomerSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -418,7 +471,9 @@ type RevokeCredentialRequest struct {
 	// Idempotency key, scoped to the account.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// `accounts/acc_…/credentials/cred_…`.
-	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// For a merchant key: what becomes of its merchant's webhook endpoint and return address. Required if there is either.
+	Webhook       CredentialAction `protobuf:"varint,3,opt,name=webhook,proto3,enum=paycore.v1.CredentialAction" json:"webhook,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -465,6 +520,13 @@ func (x *RevokeCredentialRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *RevokeCredentialRequest) GetWebhook() CredentialAction {
+	if x != nil {
+		return x.Webhook
+	}
+	return CredentialAction_CREDENTIAL_ACTION_UNSPECIFIED
 }
 
 // Lists an account's credentials.
@@ -595,10 +657,11 @@ const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\x06secret\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\x06secret\x12'\n" +
 	"\n" +
 	"wallet_url\x18\x03 \x01(\tB\b\x8a\xb5\x18\x04\x10\x010\x01R\twalletUrl\x12\"\n" +
-	"\breplayed\x18\x04 \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\breplayed\"V\n" +
+	"\breplayed\x18\x04 \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\breplayed\"\x8e\x01\n" +
 	"\x17RevokeCredentialRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"2\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x126\n" +
+	"\awebhook\x18\x03 \x01(\x0e2\x1c.paycore.v1.CredentialActionR\awebhook\"2\n" +
 	"\x16ListCredentialsRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\"S\n" +
 	"\x17ListCredentialsResponse\x128\n" +
@@ -606,7 +669,11 @@ const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\x0eCredentialKind\x12\x1f\n" +
 	"\x1bCREDENTIAL_KIND_UNSPECIFIED\x10\x00\x12$\n" +
 	" CREDENTIAL_KIND_CUSTOMER_SESSION\x10\x01\x12 \n" +
-	"\x1cCREDENTIAL_KIND_MERCHANT_KEY\x10\x022\xc4\x04\n" +
+	"\x1cCREDENTIAL_KIND_MERCHANT_KEY\x10\x02*l\n" +
+	"\x10CredentialAction\x12!\n" +
+	"\x1dCREDENTIAL_ACTION_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16CREDENTIAL_ACTION_KEEP\x10\x01\x12\x19\n" +
+	"\x15CREDENTIAL_ACTION_END\x10\x022\xc4\x04\n" +
 	"\vCredentials\x12\x8a\x01\n" +
 	"\x15CreateCustomerSession\x12(.paycore.v1.CreateCustomerSessionRequest\x1a\x1c.paycore.v1.IssuedCredential\")\x8a\xb5\x18% \x01\x12!/v1/{account=accounts/*}/sessions\x12\x87\x01\n" +
 	"\x11CreateMerchantKey\x12$.paycore.v1.CreateMerchantKeyRequest\x1a\x1c.paycore.v1.IssuedCredential\".\x8a\xb5\x18* \x01\x12&/v1/{account=accounts/*}/merchant-keys\x12\x87\x01\n" +
@@ -630,42 +697,44 @@ func file_paycore_v1_credentials_proto_rawDescGZIP() []byte {
 	return file_paycore_v1_credentials_proto_rawDescData
 }
 
-var file_paycore_v1_credentials_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_paycore_v1_credentials_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_paycore_v1_credentials_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_paycore_v1_credentials_proto_goTypes = []any{
 	(CredentialKind)(0),                  // 0: paycore.v1.CredentialKind
-	(*CreateCustomerSessionRequest)(nil), // 1: paycore.v1.CreateCustomerSessionRequest
-	(*CreateMerchantKeyRequest)(nil),     // 2: paycore.v1.CreateMerchantKeyRequest
-	(*Credential)(nil),                   // 3: paycore.v1.Credential
-	(*IssuedCredential)(nil),             // 4: paycore.v1.IssuedCredential
-	(*RevokeCredentialRequest)(nil),      // 5: paycore.v1.RevokeCredentialRequest
-	(*ListCredentialsRequest)(nil),       // 6: paycore.v1.ListCredentialsRequest
-	(*ListCredentialsResponse)(nil),      // 7: paycore.v1.ListCredentialsResponse
-	(*durationpb.Duration)(nil),          // 8: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),        // 9: google.protobuf.Timestamp
-	(*Posted)(nil),                       // 10: paycore.v1.Posted
+	(CredentialAction)(0),                // 1: paycore.v1.CredentialAction
+	(*CreateCustomerSessionRequest)(nil), // 2: paycore.v1.CreateCustomerSessionRequest
+	(*CreateMerchantKeyRequest)(nil),     // 3: paycore.v1.CreateMerchantKeyRequest
+	(*Credential)(nil),                   // 4: paycore.v1.Credential
+	(*IssuedCredential)(nil),             // 5: paycore.v1.IssuedCredential
+	(*RevokeCredentialRequest)(nil),      // 6: paycore.v1.RevokeCredentialRequest
+	(*ListCredentialsRequest)(nil),       // 7: paycore.v1.ListCredentialsRequest
+	(*ListCredentialsResponse)(nil),      // 8: paycore.v1.ListCredentialsResponse
+	(*durationpb.Duration)(nil),          // 9: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),        // 10: google.protobuf.Timestamp
+	(*Posted)(nil),                       // 11: paycore.v1.Posted
 }
 var file_paycore_v1_credentials_proto_depIdxs = []int32{
-	8,  // 0: paycore.v1.CreateCustomerSessionRequest.ttl:type_name -> google.protobuf.Duration
-	8,  // 1: paycore.v1.CreateMerchantKeyRequest.ttl:type_name -> google.protobuf.Duration
+	9,  // 0: paycore.v1.CreateCustomerSessionRequest.ttl:type_name -> google.protobuf.Duration
+	9,  // 1: paycore.v1.CreateMerchantKeyRequest.ttl:type_name -> google.protobuf.Duration
 	0,  // 2: paycore.v1.Credential.kind:type_name -> paycore.v1.CredentialKind
-	9,  // 3: paycore.v1.Credential.create_time:type_name -> google.protobuf.Timestamp
-	9,  // 4: paycore.v1.Credential.expire_time:type_name -> google.protobuf.Timestamp
-	3,  // 5: paycore.v1.IssuedCredential.credential:type_name -> paycore.v1.Credential
-	3,  // 6: paycore.v1.ListCredentialsResponse.credentials:type_name -> paycore.v1.Credential
-	1,  // 7: paycore.v1.Credentials.CreateCustomerSession:input_type -> paycore.v1.CreateCustomerSessionRequest
-	2,  // 8: paycore.v1.Credentials.CreateMerchantKey:input_type -> paycore.v1.CreateMerchantKeyRequest
-	5,  // 9: paycore.v1.Credentials.RevokeCredential:input_type -> paycore.v1.RevokeCredentialRequest
-	6,  // 10: paycore.v1.Credentials.ListCredentials:input_type -> paycore.v1.ListCredentialsRequest
-	4,  // 11: paycore.v1.Credentials.CreateCustomerSession:output_type -> paycore.v1.IssuedCredential
-	4,  // 12: paycore.v1.Credentials.CreateMerchantKey:output_type -> paycore.v1.IssuedCredential
-	10, // 13: paycore.v1.Credentials.RevokeCredential:output_type -> paycore.v1.Posted
-	7,  // 14: paycore.v1.Credentials.ListCredentials:output_type -> paycore.v1.ListCredentialsResponse
-	11, // [11:15] is the sub-list for method output_type
-	7,  // [7:11] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	10, // 3: paycore.v1.Credential.create_time:type_name -> google.protobuf.Timestamp
+	10, // 4: paycore.v1.Credential.expire_time:type_name -> google.protobuf.Timestamp
+	4,  // 5: paycore.v1.IssuedCredential.credential:type_name -> paycore.v1.Credential
+	1,  // 6: paycore.v1.RevokeCredentialRequest.webhook:type_name -> paycore.v1.CredentialAction
+	4,  // 7: paycore.v1.ListCredentialsResponse.credentials:type_name -> paycore.v1.Credential
+	2,  // 8: paycore.v1.Credentials.CreateCustomerSession:input_type -> paycore.v1.CreateCustomerSessionRequest
+	3,  // 9: paycore.v1.Credentials.CreateMerchantKey:input_type -> paycore.v1.CreateMerchantKeyRequest
+	6,  // 10: paycore.v1.Credentials.RevokeCredential:input_type -> paycore.v1.RevokeCredentialRequest
+	7,  // 11: paycore.v1.Credentials.ListCredentials:input_type -> paycore.v1.ListCredentialsRequest
+	5,  // 12: paycore.v1.Credentials.CreateCustomerSession:output_type -> paycore.v1.IssuedCredential
+	5,  // 13: paycore.v1.Credentials.CreateMerchantKey:output_type -> paycore.v1.IssuedCredential
+	11, // 14: paycore.v1.Credentials.RevokeCredential:output_type -> paycore.v1.Posted
+	8,  // 15: paycore.v1.Credentials.ListCredentials:output_type -> paycore.v1.ListCredentialsResponse
+	12, // [12:16] is the sub-list for method output_type
+	8,  // [8:12] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_credentials_proto_init() }
@@ -680,7 +749,7 @@ func file_paycore_v1_credentials_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_credentials_proto_rawDesc), len(file_paycore_v1_credentials_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,

@@ -732,7 +732,9 @@ type RepayCreditRequest struct {
 	// A bound card to pay from. Defaults to the wallet.
 	Card string `protobuf:"bytes,4,opt,name=card,proto3" json:"card,omitempty"`
 	// Pay the debt with the highest rate first, instead of the oldest bill.
-	DearestFirst  bool `protobuf:"varint,5,opt,name=dearest_first,json=dearestFirst,proto3" json:"dearest_first,omitempty"`
+	DearestFirst bool `protobuf:"varint,5,opt,name=dearest_first,json=dearestFirst,proto3" json:"dearest_first,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -798,6 +800,13 @@ func (x *RepayCreditRequest) GetCard() string {
 func (x *RepayCreditRequest) GetDearestFirst() bool {
 	if x != nil {
 		return x.DearestFirst
+	}
+	return false
+}
+
+func (x *RepayCreditRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
 	}
 	return false
 }
@@ -868,7 +877,8 @@ type ConvertCreditRequest struct {
 	Instalments *InstalmentTerms `protobuf:"bytes,3,opt,name=instalments,proto3" json:"instalments,omitempty"`
 	// How much of the unbilled purchases to convert. Without it, the current bill is converted.
 	Amount *Money `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
-	// With an amount: the purchase's charge, so that its refunds reduce this plan.
+	// With an amount: the purchase's charge, so that its refunds reduce this plan. Required if the amount is the price of an
+	// unbilled charge.
 	Charge string `protobuf:"bytes,5,opt,name=charge,proto3" json:"charge,omitempty"`
 	// The payment password, as consent to exactly this request. A protected wallet needs it.
 	Password      string `protobuf:"bytes,6,opt,name=password,proto3" json:"password,omitempty"`
@@ -954,7 +964,9 @@ type SettleCreditPlanRequest struct {
 	// A bound card to pay from. Defaults to the wallet.
 	Card string `protobuf:"bytes,3,opt,name=card,proto3" json:"card,omitempty"`
 	// The quoted price. A higher one is refused. Required if the product charges for repaying a plan early.
-	Quoted        *Money `protobuf:"bytes,4,opt,name=quoted,proto3" json:"quoted,omitempty"`
+	Quoted *Money `protobuf:"bytes,4,opt,name=quoted,proto3" json:"quoted,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1017,6 +1029,13 @@ func (x *SettleCreditPlanRequest) GetQuoted() *Money {
 	return nil
 }
 
+func (x *SettleCreditPlanRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
+}
+
 // Repays part of a plan.
 type PrepayCreditPlanRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1029,7 +1048,11 @@ type PrepayCreditPlanRequest struct {
 	// A bound card to pay from. Defaults to the wallet.
 	Card string `protobuf:"bytes,4,opt,name=card,proto3" json:"card,omitempty"`
 	// Keep the plan's end and lower its payment, instead of shortening it.
-	LowerPayment  bool `protobuf:"varint,5,opt,name=lower_payment,json=lowerPayment,proto3" json:"lower_payment,omitempty"`
+	LowerPayment bool `protobuf:"varint,5,opt,name=lower_payment,json=lowerPayment,proto3" json:"lower_payment,omitempty"`
+	// The quoted price. A higher one is refused. Required if the product charges for repaying early.
+	Quoted *Money `protobuf:"bytes,6,opt,name=quoted,proto3" json:"quoted,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1095,6 +1118,20 @@ func (x *PrepayCreditPlanRequest) GetCard() string {
 func (x *PrepayCreditPlanRequest) GetLowerPayment() bool {
 	if x != nil {
 		return x.LowerPayment
+	}
+	return false
+}
+
+func (x *PrepayCreditPlanRequest) GetQuoted() *Money {
+	if x != nil {
+		return x.Quoted
+	}
+	return nil
+}
+
+func (x *PrepayCreditPlanRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
 	}
 	return false
 }
@@ -2780,13 +2817,14 @@ const file_paycore_v1_credit_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
 	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyR\x06amount\x12\x12\n" +
-	"\x04plan\x18\x04 \x01(\rR\x04plan\"\xbd\x01\n" +
+	"\x04plan\x18\x04 \x01(\rR\x04plan\"\xd6\x01\n" +
 	"\x12RepayCreditRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12\x12\n" +
 	"\x04card\x18\x04 \x01(\tR\x04card\x12#\n" +
-	"\rdearest_first\x18\x05 \x01(\bR\fdearestFirst\"[\n" +
+	"\rdearest_first\x18\x05 \x01(\bR\fdearestFirst\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\"[\n" +
 	"\x1cBounceCreditRepaymentRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x81\x02\n" +
@@ -2796,18 +2834,21 @@ const file_paycore_v1_credit_proto_rawDesc = "" +
 	"\vinstalments\x18\x03 \x01(\v2\x1b.paycore.v1.InstalmentTermsB\x06\x8a\xb5\x18\x02\b\x01R\vinstalments\x12)\n" +
 	"\x06amount\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06amount\x12\x16\n" +
 	"\x06charge\x18\x05 \x01(\tR\x06charge\x12\"\n" +
-	"\bpassword\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\"\x95\x01\n" +
+	"\bpassword\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\"\xae\x01\n" +
 	"\x17SettleCreditPlanRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04card\x18\x03 \x01(\tR\x04card\x12)\n" +
-	"\x06quoted\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06quoted\"\xc2\x01\n" +
+	"\x06quoted\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06quoted\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\"\x86\x02\n" +
 	"\x17PrepayCreditPlanRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12\x12\n" +
 	"\x04card\x18\x04 \x01(\tR\x04card\x12#\n" +
-	"\rlower_payment\x18\x05 \x01(\bR\flowerPayment\"\xc9\x01\n" +
+	"\rlower_payment\x18\x05 \x01(\bR\flowerPayment\x12)\n" +
+	"\x06quoted\x18\x06 \x01(\v2\x11.paycore.v1.MoneyR\x06quoted\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\"\xc9\x01\n" +
 	"\x18RestructureCreditRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12E\n" +
@@ -3078,110 +3119,111 @@ var file_paycore_v1_credit_proto_depIdxs = []int32{
 	36, // 10: paycore.v1.ConvertCreditRequest.amount:type_name -> paycore.v1.Money
 	36, // 11: paycore.v1.SettleCreditPlanRequest.quoted:type_name -> paycore.v1.Money
 	36, // 12: paycore.v1.PrepayCreditPlanRequest.amount:type_name -> paycore.v1.Money
-	38, // 13: paycore.v1.RestructureCreditRequest.instalments:type_name -> paycore.v1.InstalmentTerms
-	36, // 14: paycore.v1.RestructureCreditRequest.waiver:type_name -> paycore.v1.Money
-	1,  // 15: paycore.v1.CreditOperation.open:type_name -> paycore.v1.OpenCreditLineRequest
-	2,  // 16: paycore.v1.CreditOperation.set_limit:type_name -> paycore.v1.SetCreditLimitRequest
-	3,  // 17: paycore.v1.CreditOperation.set_frozen:type_name -> paycore.v1.SetCreditFrozenRequest
-	4,  // 18: paycore.v1.CreditOperation.set_autopay:type_name -> paycore.v1.SetCreditAutopayRequest
-	5,  // 19: paycore.v1.CreditOperation.close:type_name -> paycore.v1.CloseCreditLineRequest
-	6,  // 20: paycore.v1.CreditOperation.pay:type_name -> paycore.v1.PayWithCreditRequest
-	7,  // 21: paycore.v1.CreditOperation.draw:type_name -> paycore.v1.DrawCreditRequest
-	8,  // 22: paycore.v1.CreditOperation.cancel_draw:type_name -> paycore.v1.CancelCreditDrawRequest
-	9,  // 23: paycore.v1.CreditOperation.repay:type_name -> paycore.v1.RepayCreditRequest
-	10, // 24: paycore.v1.CreditOperation.bounce:type_name -> paycore.v1.BounceCreditRepaymentRequest
-	11, // 25: paycore.v1.CreditOperation.convert:type_name -> paycore.v1.ConvertCreditRequest
-	12, // 26: paycore.v1.CreditOperation.settle:type_name -> paycore.v1.SettleCreditPlanRequest
-	13, // 27: paycore.v1.CreditOperation.prepay:type_name -> paycore.v1.PrepayCreditPlanRequest
-	14, // 28: paycore.v1.CreditOperation.restructure:type_name -> paycore.v1.RestructureCreditRequest
-	15, // 29: paycore.v1.CreditOperation.accelerate:type_name -> paycore.v1.AccelerateCreditRequest
-	16, // 30: paycore.v1.CreditOperation.write_off:type_name -> paycore.v1.WriteOffCreditRequest
-	39, // 31: paycore.v1.CreditOperation.pay_off:type_name -> paycore.v1.PayOffCreditRequest
-	40, // 32: paycore.v1.CreditOperation.dispute:type_name -> paycore.v1.DisputeCreditPurchaseRequest
-	41, // 33: paycore.v1.CreditOperation.decide_dispute:type_name -> paycore.v1.DecideCreditDisputeRequest
-	42, // 34: paycore.v1.CreditOperation.request_restructuring:type_name -> paycore.v1.RequestCreditRestructuringRequest
-	43, // 35: paycore.v1.CreditOperation.refuse_restructuring:type_name -> paycore.v1.RefuseCreditRestructuringRequest
-	44, // 36: paycore.v1.CreditOperation.correct:type_name -> paycore.v1.CorrectCreditRequest
-	45, // 37: paycore.v1.CreditOperation.set_terms:type_name -> paycore.v1.SetCreditTermsRequest
-	17, // 38: paycore.v1.SubmitCreditBatchRequest.operations:type_name -> paycore.v1.CreditOperation
-	46, // 39: paycore.v1.SubmitCreditBatchResponse.outcomes:type_name -> paycore.v1.Outcome
-	0,  // 40: paycore.v1.GetCreditQuoteRequest.operation:type_name -> paycore.v1.QuotedOperation
-	38, // 41: paycore.v1.GetCreditQuoteRequest.instalments:type_name -> paycore.v1.InstalmentTerms
-	47, // 42: paycore.v1.ListCreditLinesRequest.query:type_name -> paycore.v1.ListQuery
-	48, // 43: paycore.v1.ListCreditLinesRequest.state:type_name -> paycore.v1.CreditLineState
-	49, // 44: paycore.v1.ListCreditLinesResponse.lines:type_name -> paycore.v1.CreditLine
-	47, // 45: paycore.v1.ListCreditBillsRequest.query:type_name -> paycore.v1.ListQuery
-	50, // 46: paycore.v1.ListCreditBillsResponse.bills:type_name -> paycore.v1.CreditBill
-	47, // 47: paycore.v1.ListCreditActivitiesRequest.query:type_name -> paycore.v1.ListQuery
-	51, // 48: paycore.v1.ListCreditActivitiesResponse.activities:type_name -> paycore.v1.CreditActivity
-	47, // 49: paycore.v1.ListCreditMarksRequest.query:type_name -> paycore.v1.ListQuery
-	52, // 50: paycore.v1.ListCreditMarksResponse.marks:type_name -> paycore.v1.CreditMark
-	36, // 51: paycore.v1.AmendCreditMarkRequest.amount:type_name -> paycore.v1.Money
-	47, // 52: paycore.v1.ExportCreditReportsRequest.query:type_name -> paycore.v1.ListQuery
-	53, // 53: paycore.v1.ExportCreditReportsResponse.reports:type_name -> paycore.v1.CreditReport
-	1,  // 54: paycore.v1.Credit.OpenCreditLine:input_type -> paycore.v1.OpenCreditLineRequest
-	2,  // 55: paycore.v1.Credit.SetCreditLimit:input_type -> paycore.v1.SetCreditLimitRequest
-	3,  // 56: paycore.v1.Credit.SetCreditFrozen:input_type -> paycore.v1.SetCreditFrozenRequest
-	4,  // 57: paycore.v1.Credit.SetCreditAutopay:input_type -> paycore.v1.SetCreditAutopayRequest
-	5,  // 58: paycore.v1.Credit.CloseCreditLine:input_type -> paycore.v1.CloseCreditLineRequest
-	6,  // 59: paycore.v1.Credit.PayWithCredit:input_type -> paycore.v1.PayWithCreditRequest
-	7,  // 60: paycore.v1.Credit.DrawCredit:input_type -> paycore.v1.DrawCreditRequest
-	8,  // 61: paycore.v1.Credit.CancelCreditDraw:input_type -> paycore.v1.CancelCreditDrawRequest
-	9,  // 62: paycore.v1.Credit.RepayCredit:input_type -> paycore.v1.RepayCreditRequest
-	10, // 63: paycore.v1.Credit.BounceCreditRepayment:input_type -> paycore.v1.BounceCreditRepaymentRequest
-	11, // 64: paycore.v1.Credit.ConvertCredit:input_type -> paycore.v1.ConvertCreditRequest
-	12, // 65: paycore.v1.Credit.SettleCreditPlan:input_type -> paycore.v1.SettleCreditPlanRequest
-	13, // 66: paycore.v1.Credit.PrepayCreditPlan:input_type -> paycore.v1.PrepayCreditPlanRequest
-	14, // 67: paycore.v1.Credit.RestructureCredit:input_type -> paycore.v1.RestructureCreditRequest
-	15, // 68: paycore.v1.Credit.AccelerateCredit:input_type -> paycore.v1.AccelerateCreditRequest
-	16, // 69: paycore.v1.Credit.WriteOffCredit:input_type -> paycore.v1.WriteOffCreditRequest
-	18, // 70: paycore.v1.Credit.SubmitCreditBatch:input_type -> paycore.v1.SubmitCreditBatchRequest
-	20, // 71: paycore.v1.Credit.GetCreditLine:input_type -> paycore.v1.GetCreditLineRequest
-	21, // 72: paycore.v1.Credit.GetCreditQuote:input_type -> paycore.v1.GetCreditQuoteRequest
-	22, // 73: paycore.v1.Credit.GetCreditDebts:input_type -> paycore.v1.GetCreditDebtsRequest
-	23, // 74: paycore.v1.Credit.GetCreditPlan:input_type -> paycore.v1.GetCreditPlanRequest
-	24, // 75: paycore.v1.Credit.GetCreditActivity:input_type -> paycore.v1.GetCreditActivityRequest
-	54, // 76: paycore.v1.Credit.GetInstalmentQuote:input_type -> paycore.v1.GetInstalmentQuoteRequest
-	25, // 77: paycore.v1.Credit.ListCreditLines:input_type -> paycore.v1.ListCreditLinesRequest
-	27, // 78: paycore.v1.Credit.ListCreditBills:input_type -> paycore.v1.ListCreditBillsRequest
-	29, // 79: paycore.v1.Credit.ListCreditActivities:input_type -> paycore.v1.ListCreditActivitiesRequest
-	31, // 80: paycore.v1.Credit.ListCreditMarks:input_type -> paycore.v1.ListCreditMarksRequest
-	33, // 81: paycore.v1.Credit.AmendCreditMark:input_type -> paycore.v1.AmendCreditMarkRequest
-	34, // 82: paycore.v1.Credit.ExportCreditReports:input_type -> paycore.v1.ExportCreditReportsRequest
-	55, // 83: paycore.v1.Credit.OpenCreditLine:output_type -> paycore.v1.Posted
-	55, // 84: paycore.v1.Credit.SetCreditLimit:output_type -> paycore.v1.Posted
-	55, // 85: paycore.v1.Credit.SetCreditFrozen:output_type -> paycore.v1.Posted
-	55, // 86: paycore.v1.Credit.SetCreditAutopay:output_type -> paycore.v1.Posted
-	55, // 87: paycore.v1.Credit.CloseCreditLine:output_type -> paycore.v1.Posted
-	55, // 88: paycore.v1.Credit.PayWithCredit:output_type -> paycore.v1.Posted
-	55, // 89: paycore.v1.Credit.DrawCredit:output_type -> paycore.v1.Posted
-	55, // 90: paycore.v1.Credit.CancelCreditDraw:output_type -> paycore.v1.Posted
-	55, // 91: paycore.v1.Credit.RepayCredit:output_type -> paycore.v1.Posted
-	55, // 92: paycore.v1.Credit.BounceCreditRepayment:output_type -> paycore.v1.Posted
-	55, // 93: paycore.v1.Credit.ConvertCredit:output_type -> paycore.v1.Posted
-	55, // 94: paycore.v1.Credit.SettleCreditPlan:output_type -> paycore.v1.Posted
-	55, // 95: paycore.v1.Credit.PrepayCreditPlan:output_type -> paycore.v1.Posted
-	55, // 96: paycore.v1.Credit.RestructureCredit:output_type -> paycore.v1.Posted
-	55, // 97: paycore.v1.Credit.AccelerateCredit:output_type -> paycore.v1.Posted
-	55, // 98: paycore.v1.Credit.WriteOffCredit:output_type -> paycore.v1.Posted
-	19, // 99: paycore.v1.Credit.SubmitCreditBatch:output_type -> paycore.v1.SubmitCreditBatchResponse
-	49, // 100: paycore.v1.Credit.GetCreditLine:output_type -> paycore.v1.CreditLine
-	56, // 101: paycore.v1.Credit.GetCreditQuote:output_type -> paycore.v1.CreditQuote
-	57, // 102: paycore.v1.Credit.GetCreditDebts:output_type -> paycore.v1.CreditDebts
-	58, // 103: paycore.v1.Credit.GetCreditPlan:output_type -> paycore.v1.CreditPlan
-	51, // 104: paycore.v1.Credit.GetCreditActivity:output_type -> paycore.v1.CreditActivity
-	59, // 105: paycore.v1.Credit.GetInstalmentQuote:output_type -> paycore.v1.InstalmentSchedule
-	26, // 106: paycore.v1.Credit.ListCreditLines:output_type -> paycore.v1.ListCreditLinesResponse
-	28, // 107: paycore.v1.Credit.ListCreditBills:output_type -> paycore.v1.ListCreditBillsResponse
-	30, // 108: paycore.v1.Credit.ListCreditActivities:output_type -> paycore.v1.ListCreditActivitiesResponse
-	32, // 109: paycore.v1.Credit.ListCreditMarks:output_type -> paycore.v1.ListCreditMarksResponse
-	55, // 110: paycore.v1.Credit.AmendCreditMark:output_type -> paycore.v1.Posted
-	35, // 111: paycore.v1.Credit.ExportCreditReports:output_type -> paycore.v1.ExportCreditReportsResponse
-	83, // [83:112] is the sub-list for method output_type
-	54, // [54:83] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	36, // 13: paycore.v1.PrepayCreditPlanRequest.quoted:type_name -> paycore.v1.Money
+	38, // 14: paycore.v1.RestructureCreditRequest.instalments:type_name -> paycore.v1.InstalmentTerms
+	36, // 15: paycore.v1.RestructureCreditRequest.waiver:type_name -> paycore.v1.Money
+	1,  // 16: paycore.v1.CreditOperation.open:type_name -> paycore.v1.OpenCreditLineRequest
+	2,  // 17: paycore.v1.CreditOperation.set_limit:type_name -> paycore.v1.SetCreditLimitRequest
+	3,  // 18: paycore.v1.CreditOperation.set_frozen:type_name -> paycore.v1.SetCreditFrozenRequest
+	4,  // 19: paycore.v1.CreditOperation.set_autopay:type_name -> paycore.v1.SetCreditAutopayRequest
+	5,  // 20: paycore.v1.CreditOperation.close:type_name -> paycore.v1.CloseCreditLineRequest
+	6,  // 21: paycore.v1.CreditOperation.pay:type_name -> paycore.v1.PayWithCreditRequest
+	7,  // 22: paycore.v1.CreditOperation.draw:type_name -> paycore.v1.DrawCreditRequest
+	8,  // 23: paycore.v1.CreditOperation.cancel_draw:type_name -> paycore.v1.CancelCreditDrawRequest
+	9,  // 24: paycore.v1.CreditOperation.repay:type_name -> paycore.v1.RepayCreditRequest
+	10, // 25: paycore.v1.CreditOperation.bounce:type_name -> paycore.v1.BounceCreditRepaymentRequest
+	11, // 26: paycore.v1.CreditOperation.convert:type_name -> paycore.v1.ConvertCreditRequest
+	12, // 27: paycore.v1.CreditOperation.settle:type_name -> paycore.v1.SettleCreditPlanRequest
+	13, // 28: paycore.v1.CreditOperation.prepay:type_name -> paycore.v1.PrepayCreditPlanRequest
+	14, // 29: paycore.v1.CreditOperation.restructure:type_name -> paycore.v1.RestructureCreditRequest
+	15, // 30: paycore.v1.CreditOperation.accelerate:type_name -> paycore.v1.AccelerateCreditRequest
+	16, // 31: paycore.v1.CreditOperation.write_off:type_name -> paycore.v1.WriteOffCreditRequest
+	39, // 32: paycore.v1.CreditOperation.pay_off:type_name -> paycore.v1.PayOffCreditRequest
+	40, // 33: paycore.v1.CreditOperation.dispute:type_name -> paycore.v1.DisputeCreditPurchaseRequest
+	41, // 34: paycore.v1.CreditOperation.decide_dispute:type_name -> paycore.v1.DecideCreditDisputeRequest
+	42, // 35: paycore.v1.CreditOperation.request_restructuring:type_name -> paycore.v1.RequestCreditRestructuringRequest
+	43, // 36: paycore.v1.CreditOperation.refuse_restructuring:type_name -> paycore.v1.RefuseCreditRestructuringRequest
+	44, // 37: paycore.v1.CreditOperation.correct:type_name -> paycore.v1.CorrectCreditRequest
+	45, // 38: paycore.v1.CreditOperation.set_terms:type_name -> paycore.v1.SetCreditTermsRequest
+	17, // 39: paycore.v1.SubmitCreditBatchRequest.operations:type_name -> paycore.v1.CreditOperation
+	46, // 40: paycore.v1.SubmitCreditBatchResponse.outcomes:type_name -> paycore.v1.Outcome
+	0,  // 41: paycore.v1.GetCreditQuoteRequest.operation:type_name -> paycore.v1.QuotedOperation
+	38, // 42: paycore.v1.GetCreditQuoteRequest.instalments:type_name -> paycore.v1.InstalmentTerms
+	47, // 43: paycore.v1.ListCreditLinesRequest.query:type_name -> paycore.v1.ListQuery
+	48, // 44: paycore.v1.ListCreditLinesRequest.state:type_name -> paycore.v1.CreditLineState
+	49, // 45: paycore.v1.ListCreditLinesResponse.lines:type_name -> paycore.v1.CreditLine
+	47, // 46: paycore.v1.ListCreditBillsRequest.query:type_name -> paycore.v1.ListQuery
+	50, // 47: paycore.v1.ListCreditBillsResponse.bills:type_name -> paycore.v1.CreditBill
+	47, // 48: paycore.v1.ListCreditActivitiesRequest.query:type_name -> paycore.v1.ListQuery
+	51, // 49: paycore.v1.ListCreditActivitiesResponse.activities:type_name -> paycore.v1.CreditActivity
+	47, // 50: paycore.v1.ListCreditMarksRequest.query:type_name -> paycore.v1.ListQuery
+	52, // 51: paycore.v1.ListCreditMarksResponse.marks:type_name -> paycore.v1.CreditMark
+	36, // 52: paycore.v1.AmendCreditMarkRequest.amount:type_name -> paycore.v1.Money
+	47, // 53: paycore.v1.ExportCreditReportsRequest.query:type_name -> paycore.v1.ListQuery
+	53, // 54: paycore.v1.ExportCreditReportsResponse.reports:type_name -> paycore.v1.CreditReport
+	1,  // 55: paycore.v1.Credit.OpenCreditLine:input_type -> paycore.v1.OpenCreditLineRequest
+	2,  // 56: paycore.v1.Credit.SetCreditLimit:input_type -> paycore.v1.SetCreditLimitRequest
+	3,  // 57: paycore.v1.Credit.SetCreditFrozen:input_type -> paycore.v1.SetCreditFrozenRequest
+	4,  // 58: paycore.v1.Credit.SetCreditAutopay:input_type -> paycore.v1.SetCreditAutopayRequest
+	5,  // 59: paycore.v1.Credit.CloseCreditLine:input_type -> paycore.v1.CloseCreditLineRequest
+	6,  // 60: paycore.v1.Credit.PayWithCredit:input_type -> paycore.v1.PayWithCreditRequest
+	7,  // 61: paycore.v1.Credit.DrawCredit:input_type -> paycore.v1.DrawCreditRequest
+	8,  // 62: paycore.v1.Credit.CancelCreditDraw:input_type -> paycore.v1.CancelCreditDrawRequest
+	9,  // 63: paycore.v1.Credit.RepayCredit:input_type -> paycore.v1.RepayCreditRequest
+	10, // 64: paycore.v1.Credit.BounceCreditRepayment:input_type -> paycore.v1.BounceCreditRepaymentRequest
+	11, // 65: paycore.v1.Credit.ConvertCredit:input_type -> paycore.v1.ConvertCreditRequest
+	12, // 66: paycore.v1.Credit.SettleCreditPlan:input_type -> paycore.v1.SettleCreditPlanRequest
+	13, // 67: paycore.v1.Credit.PrepayCreditPlan:input_type -> paycore.v1.PrepayCreditPlanRequest
+	14, // 68: paycore.v1.Credit.RestructureCredit:input_type -> paycore.v1.RestructureCreditRequest
+	15, // 69: paycore.v1.Credit.AccelerateCredit:input_type -> paycore.v1.AccelerateCreditRequest
+	16, // 70: paycore.v1.Credit.WriteOffCredit:input_type -> paycore.v1.WriteOffCreditRequest
+	18, // 71: paycore.v1.Credit.SubmitCreditBatch:input_type -> paycore.v1.SubmitCreditBatchRequest
+	20, // 72: paycore.v1.Credit.GetCreditLine:input_type -> paycore.v1.GetCreditLineRequest
+	21, // 73: paycore.v1.Credit.GetCreditQuote:input_type -> paycore.v1.GetCreditQuoteRequest
+	22, // 74: paycore.v1.Credit.GetCreditDebts:input_type -> paycore.v1.GetCreditDebtsRequest
+	23, // 75: paycore.v1.Credit.GetCreditPlan:input_type -> paycore.v1.GetCreditPlanRequest
+	24, // 76: paycore.v1.Credit.GetCreditActivity:input_type -> paycore.v1.GetCreditActivityRequest
+	54, // 77: paycore.v1.Credit.GetInstalmentQuote:input_type -> paycore.v1.GetInstalmentQuoteRequest
+	25, // 78: paycore.v1.Credit.ListCreditLines:input_type -> paycore.v1.ListCreditLinesRequest
+	27, // 79: paycore.v1.Credit.ListCreditBills:input_type -> paycore.v1.ListCreditBillsRequest
+	29, // 80: paycore.v1.Credit.ListCreditActivities:input_type -> paycore.v1.ListCreditActivitiesRequest
+	31, // 81: paycore.v1.Credit.ListCreditMarks:input_type -> paycore.v1.ListCreditMarksRequest
+	33, // 82: paycore.v1.Credit.AmendCreditMark:input_type -> paycore.v1.AmendCreditMarkRequest
+	34, // 83: paycore.v1.Credit.ExportCreditReports:input_type -> paycore.v1.ExportCreditReportsRequest
+	55, // 84: paycore.v1.Credit.OpenCreditLine:output_type -> paycore.v1.Posted
+	55, // 85: paycore.v1.Credit.SetCreditLimit:output_type -> paycore.v1.Posted
+	55, // 86: paycore.v1.Credit.SetCreditFrozen:output_type -> paycore.v1.Posted
+	55, // 87: paycore.v1.Credit.SetCreditAutopay:output_type -> paycore.v1.Posted
+	55, // 88: paycore.v1.Credit.CloseCreditLine:output_type -> paycore.v1.Posted
+	55, // 89: paycore.v1.Credit.PayWithCredit:output_type -> paycore.v1.Posted
+	55, // 90: paycore.v1.Credit.DrawCredit:output_type -> paycore.v1.Posted
+	55, // 91: paycore.v1.Credit.CancelCreditDraw:output_type -> paycore.v1.Posted
+	55, // 92: paycore.v1.Credit.RepayCredit:output_type -> paycore.v1.Posted
+	55, // 93: paycore.v1.Credit.BounceCreditRepayment:output_type -> paycore.v1.Posted
+	55, // 94: paycore.v1.Credit.ConvertCredit:output_type -> paycore.v1.Posted
+	55, // 95: paycore.v1.Credit.SettleCreditPlan:output_type -> paycore.v1.Posted
+	55, // 96: paycore.v1.Credit.PrepayCreditPlan:output_type -> paycore.v1.Posted
+	55, // 97: paycore.v1.Credit.RestructureCredit:output_type -> paycore.v1.Posted
+	55, // 98: paycore.v1.Credit.AccelerateCredit:output_type -> paycore.v1.Posted
+	55, // 99: paycore.v1.Credit.WriteOffCredit:output_type -> paycore.v1.Posted
+	19, // 100: paycore.v1.Credit.SubmitCreditBatch:output_type -> paycore.v1.SubmitCreditBatchResponse
+	49, // 101: paycore.v1.Credit.GetCreditLine:output_type -> paycore.v1.CreditLine
+	56, // 102: paycore.v1.Credit.GetCreditQuote:output_type -> paycore.v1.CreditQuote
+	57, // 103: paycore.v1.Credit.GetCreditDebts:output_type -> paycore.v1.CreditDebts
+	58, // 104: paycore.v1.Credit.GetCreditPlan:output_type -> paycore.v1.CreditPlan
+	51, // 105: paycore.v1.Credit.GetCreditActivity:output_type -> paycore.v1.CreditActivity
+	59, // 106: paycore.v1.Credit.GetInstalmentQuote:output_type -> paycore.v1.InstalmentSchedule
+	26, // 107: paycore.v1.Credit.ListCreditLines:output_type -> paycore.v1.ListCreditLinesResponse
+	28, // 108: paycore.v1.Credit.ListCreditBills:output_type -> paycore.v1.ListCreditBillsResponse
+	30, // 109: paycore.v1.Credit.ListCreditActivities:output_type -> paycore.v1.ListCreditActivitiesResponse
+	32, // 110: paycore.v1.Credit.ListCreditMarks:output_type -> paycore.v1.ListCreditMarksResponse
+	55, // 111: paycore.v1.Credit.AmendCreditMark:output_type -> paycore.v1.Posted
+	35, // 112: paycore.v1.Credit.ExportCreditReports:output_type -> paycore.v1.ExportCreditReportsResponse
+	84, // [84:113] is the sub-list for method output_type
+	55, // [55:84] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_credit_proto_init() }

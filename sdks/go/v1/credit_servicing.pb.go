@@ -284,7 +284,9 @@ type PayOffCreditRequest struct {
 	// A bound card to pay from. Defaults to the wallet.
 	Card string `protobuf:"bytes,3,opt,name=card,proto3" json:"card,omitempty"`
 	// The quoted price. A higher one is refused. Required if the product charges for repaying a plan early.
-	Quoted        *Money `protobuf:"bytes,4,opt,name=quoted,proto3" json:"quoted,omitempty"`
+	Quoted *Money `protobuf:"bytes,4,opt,name=quoted,proto3" json:"quoted,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -345,6 +347,13 @@ func (x *PayOffCreditRequest) GetQuoted() *Money {
 		return x.Quoted
 	}
 	return nil
+}
+
+func (x *PayOffCreditRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
 }
 
 // Disputes a purchase, once and within 180 days.
@@ -657,7 +666,9 @@ type CorrectCreditRequest struct {
 	// The amount, if the kind takes one.
 	Amount *Money `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	// Why, for the line's cases and the audit log: 1 to 200 bytes.
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Waives all unpaid charges, instead of an `amount`.
+	All           bool `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -725,6 +736,13 @@ func (x *CorrectCreditRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *CorrectCreditRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
 }
 
 // Changes one term of a line. Set either `daily_interest_ppm` or `bill_day`.
@@ -816,8 +834,10 @@ type RefundCreditPurchaseRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The transfer that paid it, `transfers/tr_…`, or its activity. A purchase from before feature level 3 may need the activity.
 	Transfer string `protobuf:"bytes,2,opt,name=transfer,proto3" json:"transfer,omitempty"`
-	// The amount. Defaults to all that was not refunded.
-	Amount        *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	// The amount. Required without `all`.
+	Amount *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	// Refunds all that was not refunded, instead of an `amount`.
+	All           bool `protobuf:"varint,4,opt,name=all,proto3" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -871,6 +891,13 @@ func (x *RefundCreditPurchaseRequest) GetAmount() *Money {
 		return x.Amount
 	}
 	return nil
+}
+
+func (x *RefundCreditPurchaseRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
 }
 
 // Reads a bill.
@@ -1280,12 +1307,13 @@ var File_paycore_v1_credit_servicing_proto protoreflect.FileDescriptor
 const file_paycore_v1_credit_servicing_proto_rawDesc = "" +
 	"\n" +
 	"!paycore/v1/credit_servicing.proto\x12\n" +
-	"paycore.v1\x1a!paycore/v1/credit_resources.proto\x1a\x15paycore/v1/list.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x19paycore/v1/payments.proto\x1a\x1apaycore/v1/resources.proto\"\x91\x01\n" +
+	"paycore.v1\x1a!paycore/v1/credit_resources.proto\x1a\x15paycore/v1/list.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x19paycore/v1/payments.proto\x1a\x1apaycore/v1/resources.proto\"\xaa\x01\n" +
 	"\x13PayOffCreditRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04card\x18\x03 \x01(\tR\x04card\x12)\n" +
-	"\x06quoted\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06quoted\"\xa6\x01\n" +
+	"\x06quoted\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06quoted\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\"\xa6\x01\n" +
 	"\x1cDisputeCreditPurchaseRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
@@ -1309,13 +1337,14 @@ const file_paycore_v1_credit_servicing_proto_rawDesc = "" +
 	" RefuseCreditRestructuringRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
-	"\x06reason\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x06reason\"\xd8\x01\n" +
+	"\x06reason\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x06reason\"\xea\x01\n" +
 	"\x14CorrectCreditRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
 	"\x04kind\x18\x03 \x01(\x0e2\x1c.paycore.v1.CreditCorrectionB\x06\x8a\xb5\x18\x02\b\x01R\x04kind\x12)\n" +
 	"\x06amount\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06amount\x12\x1e\n" +
-	"\x06reason\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x06reason\"\xf5\x01\n" +
+	"\x06reason\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x06reason\x12\x10\n" +
+	"\x03all\x18\x06 \x01(\bR\x03all\"\xf5\x01\n" +
 	"\x15SetCreditTermsRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
@@ -1323,11 +1352,12 @@ const file_paycore_v1_credit_servicing_proto_rawDesc = "" +
 	"\bbill_day\x18\x04 \x01(\rB\b\x8a\xb5\x18\x04\x18\x01 \x1fH\x01R\abillDay\x88\x01\x01\x12\x1e\n" +
 	"\x06reason\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x06reasonB\x15\n" +
 	"\x13_daily_interest_ppmB\v\n" +
-	"\t_bill_day\"\x95\x01\n" +
+	"\t_bill_day\"\xa7\x01\n" +
 	"\x1bRefundCreditPurchaseRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\"\n" +
 	"\btransfer\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\btransfer\x12)\n" +
-	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyR\x06amount\"*\n" +
+	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyR\x06amount\x12\x10\n" +
+	"\x03all\x18\x04 \x01(\bR\x03all\"*\n" +
 	"\x14GetCreditBillRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x93\x01\n" +
 	"\x0eCreditBillPart\x122\n" +

@@ -160,15 +160,16 @@ type PayRequest struct {
 	// The amount. When paying a charge, it must equal the charge's amount.
 	Amount *Money `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	// The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The card is debited first, and the
-	// response names a repayment that tracks the result. If the payee can no longer be paid by then, the money stays in
-	// the payer's account.
+	// response names that debit's repayment. If the payee cannot be paid by then, the money returns to the card.
 	FromCard string `protobuf:"bytes,5,opt,name=from_card,json=fromCard,proto3" json:"from_card,omitempty"`
 	// Whether the payer confirmed the payment, for example by fingerprint. This raises the QR code limit. It does not
 	// replace the payment password.
 	IsConfirmed bool `protobuf:"varint,6,opt,name=is_confirmed,json=isConfirmed,proto3" json:"is_confirmed,omitempty"`
 	// A note that both sides see, at most 256 bytes. Only a payment from the balance to an account takes one, and not
 	// by its QR code.
-	Memo          string `protobuf:"bytes,30,opt,name=memo,proto3" json:"memo,omitempty"`
+	Memo string `protobuf:"bytes,30,opt,name=memo,proto3" json:"memo,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +247,13 @@ func (x *PayRequest) GetMemo() string {
 		return x.Memo
 	}
 	return ""
+}
+
+func (x *PayRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
 }
 
 // Creates a payment code.
@@ -367,7 +375,7 @@ type BindCardRequest struct {
 	Number string `protobuf:"bytes,4,opt,name=number,proto3" json:"number,omitempty"`
 	// The customer's label for the card, at most 64 bytes.
 	Label string `protobuf:"bytes,5,opt,name=label,proto3" json:"label,omitempty"`
-	// Whether the card belongs to a third party. Such cards have a lower limit per repayment.
+	// Whether the card belongs to a third party. Such a card is never debited, and has a lower limit per repayment.
 	IsOthers      bool `protobuf:"varint,6,opt,name=is_others,json=isOthers,proto3" json:"is_others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -577,7 +585,9 @@ type SetAutopayRequest struct {
 	// cannot pay, with the fee in effect on that day.
 	OrCard string `protobuf:"bytes,8,opt,name=or_card,json=orCard,proto3" json:"or_card,omitempty"`
 	// The payment password, as consent to exactly this request. A protected wallet needs it.
-	Password      string `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`
+	Password string `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`
+	// Resets the time, `part` and `or_card` of the card's autopay where the request has their defaults. Without it, that is refused.
+	Replace       bool `protobuf:"varint,10,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -669,6 +679,13 @@ func (x *SetAutopayRequest) GetPassword() string {
 		return x.Password
 	}
 	return ""
+}
+
+func (x *SetAutopayRequest) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
 }
 
 // Cancels a card's autopay.
@@ -874,7 +891,9 @@ type SetCustomerIdentityRequest struct {
 	// Empty means the owner that was recorded when the account was opened, if any.
 	Owner string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The verified date of birth, as `YYYY-MM-DD`. It holds for all accounts of the owner. Empty leaves it unchanged.
-	BirthDate     string `protobuf:"bytes,7,opt,name=birth_date,json=birthDate,proto3" json:"birth_date,omitempty"`
+	BirthDate string `protobuf:"bytes,7,opt,name=birth_date,json=birthDate,proto3" json:"birth_date,omitempty"`
+	// Removes the checks that the customer has passed and the request omits. Without it, that is refused.
+	Replace       bool `protobuf:"varint,8,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -958,6 +977,13 @@ func (x *SetCustomerIdentityRequest) GetBirthDate() string {
 	return ""
 }
 
+func (x *SetCustomerIdentityRequest) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
+}
+
 // Sets a daily limit chosen by the customer.
 type SetCustomerLimitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1030,10 +1056,13 @@ type SetPasswordRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The account: `accounts/acc_…`.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// The current password. Empty if none is set or the caller is an operator.
+	// The current password. Empty if none is set, and for a `reset`.
 	OldPassword string `protobuf:"bytes,3,opt,name=old_password,json=oldPassword,proto3" json:"old_password,omitempty"`
 	// The new password, 6 to 64 bytes. Empty removes the password.
-	NewPassword   string `protobuf:"bytes,4,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"`
+	NewPassword string `protobuf:"bytes,4,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"`
+	// Lets an operator replace or remove a password without `old_password`. That also ends the wallet's sessions, device keys,
+	// authorizations, card autopays and plans.
+	Reset_        bool `protobuf:"varint,5,opt,name=reset,proto3" json:"reset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1090,6 +1119,13 @@ func (x *SetPasswordRequest) GetNewPassword() string {
 		return x.NewPassword
 	}
 	return ""
+}
+
+func (x *SetPasswordRequest) GetReset_() bool {
+	if x != nil {
+		return x.Reset_
+	}
+	return false
 }
 
 // Checks a payment password.
@@ -1338,7 +1374,7 @@ type Card struct {
 	LastFour string `protobuf:"bytes,4,opt,name=last_four,json=lastFour,proto3" json:"last_four,omitempty"`
 	// The customer's label for the card, at most 64 bytes.
 	Label string `protobuf:"bytes,5,opt,name=label,proto3" json:"label,omitempty"`
-	// Whether the card belongs to a third party. Such cards have a lower limit per repayment.
+	// Whether the card belongs to a third party. Such a card is never debited, and has a lower limit per repayment.
 	IsOthers bool `protobuf:"varint,6,opt,name=is_others,json=isOthers,proto3" json:"is_others,omitempty"`
 	// Its autopay, if it has one.
 	Autopay *Autopay `protobuf:"bytes,7,opt,name=autopay,proto3" json:"autopay,omitempty"`
@@ -1833,7 +1869,7 @@ var File_paycore_v1_customers_proto protoreflect.FileDescriptor
 const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\n" +
 	"\x1apaycore/v1/customers.proto\x12\n" +
-	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/cards.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\x92\x03\n" +
+	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/cards.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xab\x03\n" +
 	"\n" +
 	"PayRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12#\n" +
@@ -1842,7 +1878,8 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\x06amount\x18\x04 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12i\n" +
 	"\tfrom_card\x18\x05 \x01(\tBL\x8a\xb5\x18H*D^((accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/)?card_[0-9a-fA-F]{16}$0\x01R\bfromCard\x12!\n" +
 	"\fis_confirmed\x18\x06 \x01(\bR\visConfirmed\x12\x12\n" +
-	"\x04memo\x18\x1e \x01(\tR\x04memo\"[\n" +
+	"\x04memo\x18\x1e \x01(\tR\x04memo\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\"[\n" +
 	"\x18CreatePaymentCodeRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12%\n" +
 	"\x0ecredit_product\x18\x02 \x01(\tR\rcreditProduct\"n\n" +
@@ -1864,7 +1901,7 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\b\x01 @0\x01R\x05label\"P\n" +
 	"\x11UnbindCardRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x92\x03\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xac\x03\n" +
 	"\x11SetAutopayRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
@@ -1876,7 +1913,9 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\vunits_minor\x18\a \x01(\x03R\n" +
 	"unitsMinor\x12b\n" +
 	"\aor_card\x18\b \x01(\tBI\x8a\xb5\x18E*A^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/card_[0-9a-fA-F]{16}$0\x01R\x06orCard\x12\"\n" +
-	"\bpassword\x18\t \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\"Q\n" +
+	"\bpassword\x18\t \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\x12\x18\n" +
+	"\areplace\x18\n" +
+	" \x01(\bR\areplace\"Q\n" +
 	"\x12StopAutopayRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x91\x01\n" +
@@ -1892,7 +1931,7 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\x05level\x18\x03 \x01(\rB\n" +
 	"\x8a\xb5\x18\x06\b\x01\x18\x01 \x05R\x05level:\x0e\x8a\xb5\x18\n" +
 	"\n" +
-	"\bSetLevel\"\x99\x02\n" +
+	"\bSetLevel\"\xb3\x02\n" +
 	"\x1aSetCustomerIdentityRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12 \n" +
@@ -1902,7 +1941,8 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\x0fis_face_checked\x18\x05 \x01(\bR\risFaceChecked\x12\x14\n" +
 	"\x05owner\x18\x06 \x01(\tR\x05owner\x12\x1d\n" +
 	"\n" +
-	"birth_date\x18\a \x01(\tR\tbirthDate:\x11\x8a\xb5\x18\r\n" +
+	"birth_date\x18\a \x01(\tR\tbirthDate\x12\x18\n" +
+	"\areplace\x18\b \x01(\bR\areplace:\x11\x8a\xb5\x18\r\n" +
 	"\vSetIdentity\"\xb8\x01\n" +
 	"\x17SetCustomerLimitRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
@@ -1910,12 +1950,13 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\rday_max_minor\x18\x03 \x01(\x03B\x0f\x8a\xb5\x18\v\x18\x01 \x80\x80\x9a\xa6\xea\xaf\xe3\x01H\x00R\vdayMaxMinor\x88\x01\x01:\x0e\x8a\xb5\x18\n" +
 	"\n" +
 	"\bSetLimitB\x10\n" +
-	"\x0e_day_max_minor\"\xad\x01\n" +
+	"\x0e_day_max_minor\"\xc3\x01\n" +
 	"\x12SetPasswordRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12)\n" +
 	"\fold_password\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\voldPassword\x12)\n" +
-	"\fnew_password\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\vnewPassword\"\x7f\n" +
+	"\fnew_password\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\vnewPassword\x12\x14\n" +
+	"\x05reset\x18\x05 \x01(\bR\x05reset\"\x7f\n" +
 	"\x14CheckPasswordRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12$\n" +

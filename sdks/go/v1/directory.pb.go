@@ -85,59 +85,6 @@ func (ApiKeyScope) EnumDescriptor() ([]byte, []int) {
 	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{0}
 }
 
-// What the revocation of an API key does to sessions and merchant keys.
-type CredentialAction int32
-
-const (
-	// Not set.
-	CredentialAction_CREDENTIAL_ACTION_UNSPECIFIED CredentialAction = 0
-	// They stay valid, as for a routine rotation.
-	CredentialAction_CREDENTIAL_ACTION_KEEP CredentialAction = 1
-	// The key has leaked. All that its tenant has are ended, or every tenant's for an `admin` key. It takes three seconds.
-	CredentialAction_CREDENTIAL_ACTION_END CredentialAction = 2
-)
-
-// Enum value maps for CredentialAction.
-var (
-	CredentialAction_name = map[int32]string{
-		0: "CREDENTIAL_ACTION_UNSPECIFIED",
-		1: "CREDENTIAL_ACTION_KEEP",
-		2: "CREDENTIAL_ACTION_END",
-	}
-	CredentialAction_value = map[string]int32{
-		"CREDENTIAL_ACTION_UNSPECIFIED": 0,
-		"CREDENTIAL_ACTION_KEEP":        1,
-		"CREDENTIAL_ACTION_END":         2,
-	}
-)
-
-func (x CredentialAction) Enum() *CredentialAction {
-	p := new(CredentialAction)
-	*p = x
-	return p
-}
-
-func (x CredentialAction) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (CredentialAction) Descriptor() protoreflect.EnumDescriptor {
-	return file_paycore_v1_directory_proto_enumTypes[1].Descriptor()
-}
-
-func (CredentialAction) Type() protoreflect.EnumType {
-	return &file_paycore_v1_directory_proto_enumTypes[1]
-}
-
-func (x CredentialAction) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use CredentialAction.Descriptor instead.
-func (CredentialAction) EnumDescriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{1}
-}
-
 // Reads the directory, excluding aliases.
 type GetDirectoryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1138,7 +1085,8 @@ type RevokeApiKeyRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The key's name.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// What becomes of sessions and merchant keys. Required if the key could create some.
+	// What becomes of the sessions, merchant keys and webhook endpoints of the key's tenant. For an `admin` key: of every tenant,
+	// and of the API keys since its first, except the caller's. Required if the key could create some. `end` takes three seconds.
 	Credentials   CredentialAction `protobuf:"varint,3,opt,name=credentials,proto3,enum=paycore.v1.CredentialAction" json:"credentials,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1990,11 +1938,7 @@ const file_paycore_v1_directory_proto_rawDesc = "" +
 	"\x12API_KEY_SCOPE_READ\x10\x01\x12\x18\n" +
 	"\x14API_KEY_SCOPE_TENANT\x10\x02\x12\x17\n" +
 	"\x13API_KEY_SCOPE_ADMIN\x10\x03\x12\x18\n" +
-	"\x14API_KEY_SCOPE_LENDER\x10\x04*l\n" +
-	"\x10CredentialAction\x12!\n" +
-	"\x1dCREDENTIAL_ACTION_UNSPECIFIED\x10\x00\x12\x1a\n" +
-	"\x16CREDENTIAL_ACTION_KEEP\x10\x01\x12\x19\n" +
-	"\x15CREDENTIAL_ACTION_END\x10\x022\xf0\f\n" +
+	"\x14API_KEY_SCOPE_LENDER\x10\x042\xf0\f\n" +
 	"\tDirectory\x12v\n" +
 	"\fGetDirectory\x12\x1f.paycore.v1.GetDirectoryRequest\x1a .paycore.v1.GetDirectoryResponse\"#\x8a\xb5\x18\x1f*\x0eshow_directory\n" +
 	"\r/v1/directory\x12h\n" +
@@ -2035,95 +1979,95 @@ func file_paycore_v1_directory_proto_rawDescGZIP() []byte {
 	return file_paycore_v1_directory_proto_rawDescData
 }
 
-var file_paycore_v1_directory_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_paycore_v1_directory_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_paycore_v1_directory_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_paycore_v1_directory_proto_goTypes = []any{
 	(ApiKeyScope)(0),                  // 0: paycore.v1.ApiKeyScope
-	(CredentialAction)(0),             // 1: paycore.v1.CredentialAction
-	(*GetDirectoryRequest)(nil),       // 2: paycore.v1.GetDirectoryRequest
-	(*GetDirectoryResponse)(nil),      // 3: paycore.v1.GetDirectoryResponse
-	(*TenantPair)(nil),                // 4: paycore.v1.TenantPair
-	(*SetTenantIsolationRequest)(nil), // 5: paycore.v1.SetTenantIsolationRequest
-	(*SetTenantPairRequest)(nil),      // 6: paycore.v1.SetTenantPairRequest
-	(*DirectoryNode)(nil),             // 7: paycore.v1.DirectoryNode
-	(*DirectoryShard)(nil),            // 8: paycore.v1.DirectoryShard
-	(*Tenant)(nil),                    // 9: paycore.v1.Tenant
-	(*RequestRate)(nil),               // 10: paycore.v1.RequestRate
-	(*PutTenantRequest)(nil),          // 11: paycore.v1.PutTenantRequest
-	(*ApiKey)(nil),                    // 12: paycore.v1.ApiKey
-	(*GetCallerRequest)(nil),          // 13: paycore.v1.GetCallerRequest
-	(*CallerInfo)(nil),                // 14: paycore.v1.CallerInfo
-	(*CreateApiKeyRequest)(nil),       // 15: paycore.v1.CreateApiKeyRequest
-	(*CreateApiKeyResponse)(nil),      // 16: paycore.v1.CreateApiKeyResponse
-	(*RevokeApiKeyRequest)(nil),       // 17: paycore.v1.RevokeApiKeyRequest
-	(*Alias)(nil),                     // 18: paycore.v1.Alias
-	(*ListAliasesRequest)(nil),        // 19: paycore.v1.ListAliasesRequest
-	(*ListAliasesResponse)(nil),       // 20: paycore.v1.ListAliasesResponse
-	(*PutAliasRequest)(nil),           // 21: paycore.v1.PutAliasRequest
-	(*DeleteAliasRequest)(nil),        // 22: paycore.v1.DeleteAliasRequest
-	(*GetAliasRequest)(nil),           // 23: paycore.v1.GetAliasRequest
-	(*Table)(nil),                     // 24: paycore.v1.Table
-	(*PublishTableRequest)(nil),       // 25: paycore.v1.PublishTableRequest
-	(*WithdrawTableRequest)(nil),      // 26: paycore.v1.WithdrawTableRequest
-	(*GetTableRequest)(nil),           // 27: paycore.v1.GetTableRequest
-	(*RaiseLevelRequest)(nil),         // 28: paycore.v1.RaiseLevelRequest
-	(*timestamppb.Timestamp)(nil),     // 29: google.protobuf.Timestamp
-	(*Credential)(nil),                // 30: paycore.v1.Credential
+	(*GetDirectoryRequest)(nil),       // 1: paycore.v1.GetDirectoryRequest
+	(*GetDirectoryResponse)(nil),      // 2: paycore.v1.GetDirectoryResponse
+	(*TenantPair)(nil),                // 3: paycore.v1.TenantPair
+	(*SetTenantIsolationRequest)(nil), // 4: paycore.v1.SetTenantIsolationRequest
+	(*SetTenantPairRequest)(nil),      // 5: paycore.v1.SetTenantPairRequest
+	(*DirectoryNode)(nil),             // 6: paycore.v1.DirectoryNode
+	(*DirectoryShard)(nil),            // 7: paycore.v1.DirectoryShard
+	(*Tenant)(nil),                    // 8: paycore.v1.Tenant
+	(*RequestRate)(nil),               // 9: paycore.v1.RequestRate
+	(*PutTenantRequest)(nil),          // 10: paycore.v1.PutTenantRequest
+	(*ApiKey)(nil),                    // 11: paycore.v1.ApiKey
+	(*GetCallerRequest)(nil),          // 12: paycore.v1.GetCallerRequest
+	(*CallerInfo)(nil),                // 13: paycore.v1.CallerInfo
+	(*CreateApiKeyRequest)(nil),       // 14: paycore.v1.CreateApiKeyRequest
+	(*CreateApiKeyResponse)(nil),      // 15: paycore.v1.CreateApiKeyResponse
+	(*RevokeApiKeyRequest)(nil),       // 16: paycore.v1.RevokeApiKeyRequest
+	(*Alias)(nil),                     // 17: paycore.v1.Alias
+	(*ListAliasesRequest)(nil),        // 18: paycore.v1.ListAliasesRequest
+	(*ListAliasesResponse)(nil),       // 19: paycore.v1.ListAliasesResponse
+	(*PutAliasRequest)(nil),           // 20: paycore.v1.PutAliasRequest
+	(*DeleteAliasRequest)(nil),        // 21: paycore.v1.DeleteAliasRequest
+	(*GetAliasRequest)(nil),           // 22: paycore.v1.GetAliasRequest
+	(*Table)(nil),                     // 23: paycore.v1.Table
+	(*PublishTableRequest)(nil),       // 24: paycore.v1.PublishTableRequest
+	(*WithdrawTableRequest)(nil),      // 25: paycore.v1.WithdrawTableRequest
+	(*GetTableRequest)(nil),           // 26: paycore.v1.GetTableRequest
+	(*RaiseLevelRequest)(nil),         // 27: paycore.v1.RaiseLevelRequest
+	(*timestamppb.Timestamp)(nil),     // 28: google.protobuf.Timestamp
+	(*Credential)(nil),                // 29: paycore.v1.Credential
+	(CredentialAction)(0),             // 30: paycore.v1.CredentialAction
 	(*Posted)(nil),                    // 31: paycore.v1.Posted
 }
 var file_paycore_v1_directory_proto_depIdxs = []int32{
-	29, // 0: paycore.v1.GetDirectoryResponse.tell_time:type_name -> google.protobuf.Timestamp
-	7,  // 1: paycore.v1.GetDirectoryResponse.nodes:type_name -> paycore.v1.DirectoryNode
-	8,  // 2: paycore.v1.GetDirectoryResponse.shards:type_name -> paycore.v1.DirectoryShard
-	9,  // 3: paycore.v1.GetDirectoryResponse.tenants:type_name -> paycore.v1.Tenant
-	12, // 4: paycore.v1.GetDirectoryResponse.api_keys:type_name -> paycore.v1.ApiKey
-	24, // 5: paycore.v1.GetDirectoryResponse.tables:type_name -> paycore.v1.Table
-	4,  // 6: paycore.v1.GetDirectoryResponse.tenant_pairs:type_name -> paycore.v1.TenantPair
-	4,  // 7: paycore.v1.SetTenantPairRequest.pair:type_name -> paycore.v1.TenantPair
-	29, // 8: paycore.v1.DirectoryShard.heard_time:type_name -> google.protobuf.Timestamp
-	10, // 9: paycore.v1.Tenant.rate:type_name -> paycore.v1.RequestRate
-	9,  // 10: paycore.v1.PutTenantRequest.tenant:type_name -> paycore.v1.Tenant
+	28, // 0: paycore.v1.GetDirectoryResponse.tell_time:type_name -> google.protobuf.Timestamp
+	6,  // 1: paycore.v1.GetDirectoryResponse.nodes:type_name -> paycore.v1.DirectoryNode
+	7,  // 2: paycore.v1.GetDirectoryResponse.shards:type_name -> paycore.v1.DirectoryShard
+	8,  // 3: paycore.v1.GetDirectoryResponse.tenants:type_name -> paycore.v1.Tenant
+	11, // 4: paycore.v1.GetDirectoryResponse.api_keys:type_name -> paycore.v1.ApiKey
+	23, // 5: paycore.v1.GetDirectoryResponse.tables:type_name -> paycore.v1.Table
+	3,  // 6: paycore.v1.GetDirectoryResponse.tenant_pairs:type_name -> paycore.v1.TenantPair
+	3,  // 7: paycore.v1.SetTenantPairRequest.pair:type_name -> paycore.v1.TenantPair
+	28, // 8: paycore.v1.DirectoryShard.heard_time:type_name -> google.protobuf.Timestamp
+	9,  // 9: paycore.v1.Tenant.rate:type_name -> paycore.v1.RequestRate
+	8,  // 10: paycore.v1.PutTenantRequest.tenant:type_name -> paycore.v1.Tenant
 	0,  // 11: paycore.v1.ApiKey.scope:type_name -> paycore.v1.ApiKeyScope
-	29, // 12: paycore.v1.ApiKey.expire_time:type_name -> google.protobuf.Timestamp
+	28, // 12: paycore.v1.ApiKey.expire_time:type_name -> google.protobuf.Timestamp
 	0,  // 13: paycore.v1.CallerInfo.scope:type_name -> paycore.v1.ApiKeyScope
-	30, // 14: paycore.v1.CallerInfo.credential:type_name -> paycore.v1.Credential
-	12, // 15: paycore.v1.CreateApiKeyRequest.api_key:type_name -> paycore.v1.ApiKey
-	1,  // 16: paycore.v1.RevokeApiKeyRequest.credentials:type_name -> paycore.v1.CredentialAction
-	18, // 17: paycore.v1.ListAliasesResponse.aliases:type_name -> paycore.v1.Alias
-	18, // 18: paycore.v1.PutAliasRequest.alias:type_name -> paycore.v1.Alias
-	29, // 19: paycore.v1.Table.effective_time:type_name -> google.protobuf.Timestamp
-	24, // 20: paycore.v1.PublishTableRequest.table:type_name -> paycore.v1.Table
-	29, // 21: paycore.v1.WithdrawTableRequest.effective_time:type_name -> google.protobuf.Timestamp
-	29, // 22: paycore.v1.GetTableRequest.at_time:type_name -> google.protobuf.Timestamp
-	2,  // 23: paycore.v1.Directory.GetDirectory:input_type -> paycore.v1.GetDirectoryRequest
-	13, // 24: paycore.v1.Directory.GetCaller:input_type -> paycore.v1.GetCallerRequest
-	11, // 25: paycore.v1.Directory.PutTenant:input_type -> paycore.v1.PutTenantRequest
-	5,  // 26: paycore.v1.Directory.SetTenantIsolation:input_type -> paycore.v1.SetTenantIsolationRequest
-	6,  // 27: paycore.v1.Directory.SetTenantPair:input_type -> paycore.v1.SetTenantPairRequest
-	15, // 28: paycore.v1.Directory.CreateApiKey:input_type -> paycore.v1.CreateApiKeyRequest
-	17, // 29: paycore.v1.Directory.RevokeApiKey:input_type -> paycore.v1.RevokeApiKeyRequest
-	21, // 30: paycore.v1.Directory.PutAlias:input_type -> paycore.v1.PutAliasRequest
-	22, // 31: paycore.v1.Directory.DeleteAlias:input_type -> paycore.v1.DeleteAliasRequest
-	23, // 32: paycore.v1.Directory.GetAlias:input_type -> paycore.v1.GetAliasRequest
-	19, // 33: paycore.v1.Directory.ListAliases:input_type -> paycore.v1.ListAliasesRequest
-	25, // 34: paycore.v1.Directory.PublishTable:input_type -> paycore.v1.PublishTableRequest
-	26, // 35: paycore.v1.Directory.WithdrawTable:input_type -> paycore.v1.WithdrawTableRequest
-	27, // 36: paycore.v1.Directory.GetTable:input_type -> paycore.v1.GetTableRequest
-	28, // 37: paycore.v1.Directory.RaiseLevel:input_type -> paycore.v1.RaiseLevelRequest
-	3,  // 38: paycore.v1.Directory.GetDirectory:output_type -> paycore.v1.GetDirectoryResponse
-	14, // 39: paycore.v1.Directory.GetCaller:output_type -> paycore.v1.CallerInfo
+	29, // 14: paycore.v1.CallerInfo.credential:type_name -> paycore.v1.Credential
+	11, // 15: paycore.v1.CreateApiKeyRequest.api_key:type_name -> paycore.v1.ApiKey
+	30, // 16: paycore.v1.RevokeApiKeyRequest.credentials:type_name -> paycore.v1.CredentialAction
+	17, // 17: paycore.v1.ListAliasesResponse.aliases:type_name -> paycore.v1.Alias
+	17, // 18: paycore.v1.PutAliasRequest.alias:type_name -> paycore.v1.Alias
+	28, // 19: paycore.v1.Table.effective_time:type_name -> google.protobuf.Timestamp
+	23, // 20: paycore.v1.PublishTableRequest.table:type_name -> paycore.v1.Table
+	28, // 21: paycore.v1.WithdrawTableRequest.effective_time:type_name -> google.protobuf.Timestamp
+	28, // 22: paycore.v1.GetTableRequest.at_time:type_name -> google.protobuf.Timestamp
+	1,  // 23: paycore.v1.Directory.GetDirectory:input_type -> paycore.v1.GetDirectoryRequest
+	12, // 24: paycore.v1.Directory.GetCaller:input_type -> paycore.v1.GetCallerRequest
+	10, // 25: paycore.v1.Directory.PutTenant:input_type -> paycore.v1.PutTenantRequest
+	4,  // 26: paycore.v1.Directory.SetTenantIsolation:input_type -> paycore.v1.SetTenantIsolationRequest
+	5,  // 27: paycore.v1.Directory.SetTenantPair:input_type -> paycore.v1.SetTenantPairRequest
+	14, // 28: paycore.v1.Directory.CreateApiKey:input_type -> paycore.v1.CreateApiKeyRequest
+	16, // 29: paycore.v1.Directory.RevokeApiKey:input_type -> paycore.v1.RevokeApiKeyRequest
+	20, // 30: paycore.v1.Directory.PutAlias:input_type -> paycore.v1.PutAliasRequest
+	21, // 31: paycore.v1.Directory.DeleteAlias:input_type -> paycore.v1.DeleteAliasRequest
+	22, // 32: paycore.v1.Directory.GetAlias:input_type -> paycore.v1.GetAliasRequest
+	18, // 33: paycore.v1.Directory.ListAliases:input_type -> paycore.v1.ListAliasesRequest
+	24, // 34: paycore.v1.Directory.PublishTable:input_type -> paycore.v1.PublishTableRequest
+	25, // 35: paycore.v1.Directory.WithdrawTable:input_type -> paycore.v1.WithdrawTableRequest
+	26, // 36: paycore.v1.Directory.GetTable:input_type -> paycore.v1.GetTableRequest
+	27, // 37: paycore.v1.Directory.RaiseLevel:input_type -> paycore.v1.RaiseLevelRequest
+	2,  // 38: paycore.v1.Directory.GetDirectory:output_type -> paycore.v1.GetDirectoryResponse
+	13, // 39: paycore.v1.Directory.GetCaller:output_type -> paycore.v1.CallerInfo
 	31, // 40: paycore.v1.Directory.PutTenant:output_type -> paycore.v1.Posted
 	31, // 41: paycore.v1.Directory.SetTenantIsolation:output_type -> paycore.v1.Posted
 	31, // 42: paycore.v1.Directory.SetTenantPair:output_type -> paycore.v1.Posted
-	16, // 43: paycore.v1.Directory.CreateApiKey:output_type -> paycore.v1.CreateApiKeyResponse
+	15, // 43: paycore.v1.Directory.CreateApiKey:output_type -> paycore.v1.CreateApiKeyResponse
 	31, // 44: paycore.v1.Directory.RevokeApiKey:output_type -> paycore.v1.Posted
 	31, // 45: paycore.v1.Directory.PutAlias:output_type -> paycore.v1.Posted
 	31, // 46: paycore.v1.Directory.DeleteAlias:output_type -> paycore.v1.Posted
-	18, // 47: paycore.v1.Directory.GetAlias:output_type -> paycore.v1.Alias
-	20, // 48: paycore.v1.Directory.ListAliases:output_type -> paycore.v1.ListAliasesResponse
+	17, // 47: paycore.v1.Directory.GetAlias:output_type -> paycore.v1.Alias
+	19, // 48: paycore.v1.Directory.ListAliases:output_type -> paycore.v1.ListAliasesResponse
 	31, // 49: paycore.v1.Directory.PublishTable:output_type -> paycore.v1.Posted
 	31, // 50: paycore.v1.Directory.WithdrawTable:output_type -> paycore.v1.Posted
-	24, // 51: paycore.v1.Directory.GetTable:output_type -> paycore.v1.Table
+	23, // 51: paycore.v1.Directory.GetTable:output_type -> paycore.v1.Table
 	31, // 52: paycore.v1.Directory.RaiseLevel:output_type -> paycore.v1.Posted
 	38, // [38:53] is the sub-list for method output_type
 	23, // [23:38] is the sub-list for method input_type
@@ -2146,7 +2090,7 @@ func file_paycore_v1_directory_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_directory_proto_rawDesc), len(file_paycore_v1_directory_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      1,
 			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,

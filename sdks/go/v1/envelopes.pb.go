@@ -158,11 +158,11 @@ type CreateEnvelopeRequest struct {
 	Split EnvelopeSplit `protobuf:"varint,5,opt,name=split,proto3,enum=paycore.v1.EnvelopeSplit" json:"split,omitempty"`
 	// Directed envelopes only: the receivers and their amounts, which must add up to `amount`.
 	Receivers []*DirectedShare `protobuf:"bytes,6,rep,name=receivers,proto3" json:"receivers,omitempty"`
-	// The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The envelope cannot be claimed
-	// until the bank has paid. The unclaimed remainder is refunded to the card.
+	// The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The call succeeds
+	// once the bank has paid, and gets `PAYMENT_DECLINED` otherwise. The unclaimed remainder is refunded to the card.
 	FromCard string `protobuf:"bytes,7,opt,name=from_card,json=fromCard,proto3" json:"from_card,omitempty"`
-	// Count the amount against the sender's limits, like a customer payment. Card funding always counts. A later refund
-	// does not restore the limit.
+	// Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+	// always apply, and card funding always counts. A later refund does not restore the limit.
 	IsWithinLimits bool `protobuf:"varint,8,opt,name=is_within_limits,json=isWithinLimits,proto3" json:"is_within_limits,omitempty"`
 	// How long the envelope stays open once funded, in log time: 1 ms to 24 hours, in whole milliseconds. Defaults to 24
 	// hours.
@@ -170,7 +170,9 @@ type CreateEnvelopeRequest struct {
 	// The greeting (祝福语), at most 256 bytes. Statements and events show it as their memo.
 	Greeting string `protobuf:"bytes,30,opt,name=greeting,proto3" json:"greeting,omitempty"`
 	// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
-	Metadata      map[string]string `protobuf:"bytes,31,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Metadata map[string]string `protobuf:"bytes,31,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -276,6 +278,13 @@ func (x *CreateEnvelopeRequest) GetMetadata() map[string]string {
 		return x.Metadata
 	}
 	return nil
+}
+
+func (x *CreateEnvelopeRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
 }
 
 // One receiver's share of a directed envelope.
@@ -675,7 +684,7 @@ var File_paycore_v1_envelopes_proto protoreflect.FileDescriptor
 const file_paycore_v1_envelopes_proto_rawDesc = "" +
 	"\n" +
 	"\x1apaycore/v1/envelopes.proto\x12\n" +
-	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xc3\x05\n" +
+	"paycore.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xdc\x05\n" +
 	"\x15CreateEnvelopeRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12-\n" +
 	"\x0esender_account\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\rsenderAccount\x121\n" +
@@ -688,7 +697,8 @@ const file_paycore_v1_envelopes_proto_rawDesc = "" +
 	"\x10is_within_limits\x18\b \x01(\bR\x0eisWithinLimits\x128\n" +
 	"\x03ttl\x18\t \x01(\v2\x19.google.protobuf.DurationB\v\x8a\xb5\x18\a\x18\x01 \x80\xb8\x99)R\x03ttl\x12\x1a\n" +
 	"\bgreeting\x18\x1e \x01(\tR\bgreeting\x12K\n" +
-	"\bmetadata\x18\x1f \x03(\v2/.paycore.v1.CreateEnvelopeRequest.MetadataEntryR\bmetadata\x1a;\n" +
+	"\bmetadata\x18\x1f \x03(\v2/.paycore.v1.CreateEnvelopeRequest.MetadataEntryR\bmetadata\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\\\n" +

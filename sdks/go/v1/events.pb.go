@@ -735,7 +735,7 @@ func (x *WatchEventsRequest) GetWithoutPostings() bool {
 	return false
 }
 
-// Creates a webhook endpoint, or replaces all its settings.
+// Creates or changes a webhook endpoint.
 type SetEndpointRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The idempotency key, scoped to the account.
@@ -1010,8 +1010,10 @@ type ReplayEventsRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The account, `accounts/acc_…`.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// Redeliver the events after this one, `evt_…`. Default: all events.
-	After         string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// Redeliver the events after this one, `evt_…`. Required unless `all` is set.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// Start at the account's first event, unless `after` is set.
+	All           bool `protobuf:"varint,4,opt,name=all,proto3" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1065,6 +1067,13 @@ func (x *ReplayEventsRequest) GetAfter() string {
 		return x.After
 	}
 	return ""
+}
+
+func (x *ReplayEventsRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
 }
 
 // Reads an endpoint.
@@ -1471,8 +1480,8 @@ func (x *GetEndpointSecretRequest) GetAccount() string {
 // The keys that verify and decrypt an endpoint's webhooks.
 type EndpointSecret struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Standard Webhooks secrets, `whsec_…`, newest first. For 24 hours after a rotation there are two, and both
-	// sign.
+	// Standard Webhooks secrets, `whsec_…`. After a rotation the previous one is left out, although it also signs for 24 hours.
+	// There are several only while the cluster's own secret is rotated.
 	SigningSecrets []string `protobuf:"bytes,1,rep,name=signing_secrets,json=signingSecrets,proto3" json:"signing_secrets,omitempty"`
 	// AES-256-GCM keys in base64, newest first. For 24 hours after a rotation there are two, and the older one
 	// encrypts.
@@ -1598,11 +1607,12 @@ const file_paycore_v1_events_proto_rawDesc = "" +
 	"\x1bRotateEndpointSecretRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12&\n" +
-	"\x0frevoke_old_keys\x18\x03 \x01(\bR\rrevokeOldKeys\"\x97\x01\n" +
+	"\x0frevoke_old_keys\x18\x03 \x01(\bR\rrevokeOldKeys\"\xa9\x01\n" +
 	"\x13ReplayEventsRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12=\n" +
-	"\x05after\x18\x03 \x01(\tB'\x8a\xb5\x18#*!^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$R\x05after\"I\n" +
+	"\x05after\x18\x03 \x01(\tB'\x8a\xb5\x18#*!^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$R\x05after\x12\x10\n" +
+	"\x03all\x18\x04 \x01(\bR\x03all\"I\n" +
 	"\x12GetEndpointRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x19\n" +
 	"\bstale_ok\x18\x02 \x01(\bR\astaleOk\"\xfd\x01\n" +

@@ -90,7 +90,9 @@ type ExportPostingsResponse struct {
 	// The cluster's number of shards.
 	Shards uint32 `protobuf:"varint,4,opt,name=shards,proto3" json:"shards,omitempty"`
 	// The tenant.
-	Tenant        uint32 `protobuf:"varint,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	Tenant uint32 `protobuf:"varint,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The log index of the shard's latest erasure, or 0. When it rises, earlier postings may have lost their text.
+	ErasureIndex  uint64 `protobuf:"varint,6,opt,name=erasure_index,json=erasureIndex,proto3" json:"erasure_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -156,6 +158,13 @@ func (x *ExportPostingsResponse) GetShards() uint32 {
 func (x *ExportPostingsResponse) GetTenant() uint32 {
 	if x != nil {
 		return x.Tenant
+	}
+	return 0
+}
+
+func (x *ExportPostingsResponse) GetErasureIndex() uint64 {
+	if x != nil {
+		return x.ErasureIndex
 	}
 	return 0
 }
@@ -587,13 +596,14 @@ const file_paycore_v1_export_proto_rawDesc = "" +
 	"paycore.v1\"]\n" +
 	"\x15ExportPostingsRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12.\n" +
-	"\x05after\x18\x02 \x01(\v2\x18.paycore.v1.ExportCursorR\x05after\"\x98\x01\n" +
+	"\x05after\x18\x02 \x01(\v2\x18.paycore.v1.ExportCursorR\x05after\"\xbd\x01\n" +
 	"\x16ExportPostingsResponse\x12\x1a\n" +
 	"\bpostings\x18\x01 \x01(\fR\bpostings\x12\x19\n" +
 	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x12\x17\n" +
 	"\atime_ms\x18\x03 \x01(\x04R\x06timeMs\x12\x16\n" +
 	"\x06shards\x18\x04 \x01(\rR\x06shards\x12\x16\n" +
-	"\x06tenant\x18\x05 \x01(\rR\x06tenant\"U\n" +
+	"\x06tenant\x18\x05 \x01(\rR\x06tenant\x12#\n" +
+	"\rerasure_index\x18\x06 \x01(\x04R\ferasureIndex\"U\n" +
 	"\fExportCursor\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x04R\x06timeMs\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +

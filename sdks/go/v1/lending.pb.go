@@ -139,7 +139,7 @@ func (x *GetPortfolioRequest) GetQuery() *ListQuery {
 	return nil
 }
 
-// The sums of one page of lines.
+// The sums of the lines, or of one page of them.
 type GetPortfolioResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One row for each product and currency on this page.
@@ -700,7 +700,9 @@ type ImportLoanRequest struct {
 	// Penalties that were charged and are unpaid. None is added for the days before the import.
 	PenaltiesMinor int64 `protobuf:"varint,10,opt,name=penalties_minor,json=penaltiesMinor,proto3" json:"penalties_minor,omitempty"`
 	// Check the loan and return the result, but change nothing.
-	ValidateOnly  bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// The days from the end of a period to its due date, by the loan's contract. The loan is refused if its product has another number.
+	DueAfterDays  uint32 `protobuf:"varint,12,opt,name=due_after_days,json=dueAfterDays,proto3" json:"due_after_days,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -810,6 +812,13 @@ func (x *ImportLoanRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ImportLoanRequest) GetDueAfterDays() uint32 {
+	if x != nil {
+		return x.DueAfterDays
+	}
+	return 0
 }
 
 // A loan as it was taken over.
@@ -949,7 +958,7 @@ const file_paycore_v1_lending_proto_rawDesc = "" +
 	"\ais_late\x18\b \x01(\bR\x06isLate\x12\"\n" +
 	"\rdays_past_due\x18\t \x01(\rR\vdaysPastDue\x12\x16\n" +
 	"\x06detail\x18\n" +
-	" \x01(\tR\x06detail\"\xd9\x03\n" +
+	" \x01(\tR\x06detail\"\xff\x03\n" +
 	"\x11ImportLoanRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12 \n" +
 	"\aproduct\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\aproduct\x12\x1f\n" +
@@ -963,7 +972,8 @@ const file_paycore_v1_lending_proto_rawDesc = "" +
 	"\rarrears_minor\x18\t \x01(\x03H\x00R\farrearsMinor\x88\x01\x01\x12'\n" +
 	"\x0fpenalties_minor\x18\n" +
 	" \x01(\x03R\x0epenaltiesMinor\x12#\n" +
-	"\rvalidate_only\x18\v \x01(\bR\fvalidateOnlyB\x10\n" +
+	"\rvalidate_only\x18\v \x01(\bR\fvalidateOnly\x12$\n" +
+	"\x0edue_after_days\x18\f \x01(\rR\fdueAfterDaysB\x10\n" +
 	"\x0e_arrears_minor\"\xcf\x01\n" +
 	"\fImportedLoan\x12\x12\n" +
 	"\x04plan\x18\x01 \x01(\tR\x04plan\x12)\n" +

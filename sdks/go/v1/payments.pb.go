@@ -160,8 +160,8 @@ type OpenAccountRequest struct {
 	// gets the same account. The response's `resource` has the name.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
 	// The caller's identifier for the account holder, at most 255 bytes. Only a protected hash of it is stored.
-	// Accounts with the same owner are co-located, which makes transfers between them fastest, and are one person to
-	// credit and Pay Score. It affects the derived id, so send the same value with
+	// Accounts with the same owner are co-located, which makes transfers between them fastest. They share their limits,
+	// and are one person to credit and Pay Score. It affects the derived id, so send the same value with
 	// every retry. Cannot be combined with `account`.
 	Owner string `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
 	// ISO 4217 currency code in upper case, such as `CNY`, or a tenant's own asset, such as `PTS/0`. Cannot be changed later.
@@ -296,7 +296,9 @@ type FreezeAccountRequest struct {
 	// What the freeze blocks.
 	Scope FreezeScope `protobuf:"varint,3,opt,name=scope,proto3,enum=paycore.v1.FreezeScope" json:"scope,omitempty"`
 	// The authority that orders the freeze.
-	Authority     Authority `protobuf:"varint,4,opt,name=authority,proto3,enum=paycore.v1.Authority" json:"authority,omitempty"`
+	Authority Authority `protobuf:"varint,4,opt,name=authority,proto3,enum=paycore.v1.Authority" json:"authority,omitempty"`
+	// The court order or risk case, at most 64 bytes. Defaults to a new one, such as `unnamed-1`.
+	Reference     string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -359,6 +361,13 @@ func (x *FreezeAccountRequest) GetAuthority() Authority {
 	return Authority_AUTHORITY_UNSPECIFIED
 }
 
+func (x *FreezeAccountRequest) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
 // Lifts a freeze.
 type UnfreezeAccountRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -367,7 +376,9 @@ type UnfreezeAccountRequest struct {
 	// The account: `accounts/acc_…`.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// The authority whose freeze is lifted.
-	Authority     Authority `protobuf:"varint,3,opt,name=authority,proto3,enum=paycore.v1.Authority" json:"authority,omitempty"`
+	Authority Authority `protobuf:"varint,3,opt,name=authority,proto3,enum=paycore.v1.Authority" json:"authority,omitempty"`
+	// The freeze to lift. Required while the authority has several.
+	Reference     string `protobuf:"bytes,4,opt,name=reference,proto3" json:"reference,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -421,6 +432,13 @@ func (x *UnfreezeAccountRequest) GetAuthority() Authority {
 		return x.Authority
 	}
 	return Authority_AUTHORITY_UNSPECIFIED
+}
+
+func (x *UnfreezeAccountRequest) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
 }
 
 // Closes an account.
@@ -593,7 +611,8 @@ type MultiTransferRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Idempotency key.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// The initiating account. Must be one of the debited accounts.
+	// One of the debited accounts, to which the idempotency key belongs. If another of them has used that key, the
+	// request gets `KEY_REUSED`.
 	InitiatorAccount string `protobuf:"bytes,2,opt,name=initiator_account,json=initiatorAccount,proto3" json:"initiator_account,omitempty"`
 	// ISO 4217 currency code. All accounts must have this currency.
 	CurrencyCode string `protobuf:"bytes,3,opt,name=currency_code,json=currencyCode,proto3" json:"currency_code,omitempty"`
@@ -1982,6 +2001,7 @@ type Outcome struct {
 	//	*Outcome_Rejected
 	//	*Outcome_Failed
 	//	*Outcome_PartlyPaid
+	//	*Outcome_KeyInUse
 	Result        isOutcome_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2060,6 +2080,15 @@ func (x *Outcome) GetPartlyPaid() *Rejected {
 	return nil
 }
 
+func (x *Outcome) GetKeyInUse() *Rejected {
+	if x != nil {
+		if x, ok := x.Result.(*Outcome_KeyInUse); ok {
+			return x.KeyInUse
+		}
+	}
+	return nil
+}
+
 type isOutcome_Result interface {
 	isOutcome_Result()
 }
@@ -2084,6 +2113,11 @@ type Outcome_PartlyPaid struct {
 	PartlyPaid *Rejected `protobuf:"bytes,4,opt,name=partly_paid,json=partlyPaid,proto3,oneof"`
 }
 
+type Outcome_KeyInUse struct {
+	// Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money. Final.
+	KeyInUse *Rejected `protobuf:"bytes,5,opt,name=key_in_use,json=keyInUse,proto3,oneof"`
+}
+
 func (*Outcome_Posted) isOutcome_Result() {}
 
 func (*Outcome_Rejected) isOutcome_Result() {}
@@ -2091,6 +2125,8 @@ func (*Outcome_Rejected) isOutcome_Result() {}
 func (*Outcome_Failed) isOutcome_Result() {}
 
 func (*Outcome_PartlyPaid) isOutcome_Result() {}
+
+func (*Outcome_KeyInUse) isOutcome_Result() {}
 
 // A final rejection by the ledger.
 type Rejected struct {
@@ -2831,16 +2867,18 @@ const file_paycore_v1_payments_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
 	"\n" +
 	"\b_bucketsB\x0f\n" +
-	"\r_is_protected\"\xd5\x01\n" +
+	"\r_is_protected\"\xf3\x01\n" +
 	"\x14FreezeAccountRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12<\n" +
 	"\x05scope\x18\x03 \x01(\x0e2\x17.paycore.v1.FreezeScopeB\r\x8a\xb5\x18\t\b\x01R\x05ScopeR\x05scope\x12B\n" +
-	"\tauthority\x18\x04 \x01(\x0e2\x15.paycore.v1.AuthorityB\r\x8a\xb5\x18\t\b\x01R\x05PowerR\tauthority\"\x99\x01\n" +
+	"\tauthority\x18\x04 \x01(\x0e2\x15.paycore.v1.AuthorityB\r\x8a\xb5\x18\t\b\x01R\x05PowerR\tauthority\x12\x1c\n" +
+	"\treference\x18\x05 \x01(\tR\treference\"\xb7\x01\n" +
 	"\x16UnfreezeAccountRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12B\n" +
-	"\tauthority\x18\x03 \x01(\x0e2\x15.paycore.v1.AuthorityB\r\x8a\xb5\x18\t\b\x01R\x05PowerR\tauthority\"R\n" +
+	"\tauthority\x18\x03 \x01(\x0e2\x15.paycore.v1.AuthorityB\r\x8a\xb5\x18\t\b\x01R\x05PowerR\tauthority\x12\x1c\n" +
+	"\treference\x18\x04 \x01(\tR\treference\"R\n" +
 	"\x13CloseAccountRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x96\x03\n" +
@@ -2961,13 +2999,15 @@ const file_paycore_v1_payments_proto_rawDesc = "" +
 	"\x0fSessionResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12/\n" +
 	"\boutcomes\x18\x02 \x03(\v2\x13.paycore.v1.OutcomeR\boutcomes\x120\n" +
-	"\aresults\x18\x03 \x03(\v2\x16.paycore.v1.ReadResultR\aresults\"\xdc\x01\n" +
+	"\aresults\x18\x03 \x03(\v2\x16.paycore.v1.ReadResultR\aresults\"\x92\x02\n" +
 	"\aOutcome\x12,\n" +
 	"\x06posted\x18\x01 \x01(\v2\x12.paycore.v1.PostedH\x00R\x06posted\x122\n" +
 	"\brejected\x18\x02 \x01(\v2\x14.paycore.v1.RejectedH\x00R\brejected\x12,\n" +
 	"\x06failed\x18\x03 \x01(\v2\x12.paycore.v1.FailedH\x00R\x06failed\x127\n" +
 	"\vpartly_paid\x18\x04 \x01(\v2\x14.paycore.v1.RejectedH\x00R\n" +
-	"partlyPaidB\b\n" +
+	"partlyPaid\x124\n" +
+	"\n" +
+	"key_in_use\x18\x05 \x01(\v2\x14.paycore.v1.RejectedH\x00R\bkeyInUseB\b\n" +
 	"\x06result\"\xd1\x01\n" +
 	"\bRejected\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
@@ -3204,56 +3244,57 @@ var file_paycore_v1_payments_proto_depIdxs = []int32{
 	21, // 48: paycore.v1.Outcome.rejected:type_name -> paycore.v1.Rejected
 	22, // 49: paycore.v1.Outcome.failed:type_name -> paycore.v1.Failed
 	21, // 50: paycore.v1.Outcome.partly_paid:type_name -> paycore.v1.Rejected
-	36, // 51: paycore.v1.Rejected.metadata:type_name -> paycore.v1.Rejected.MetadataEntry
-	23, // 52: paycore.v1.Failed.field_violations:type_name -> paycore.v1.FieldViolation
-	55, // 53: paycore.v1.ListPostingsRequest.since_time:type_name -> google.protobuf.Timestamp
-	55, // 54: paycore.v1.ListPostingsRequest.until_time:type_name -> google.protobuf.Timestamp
-	56, // 55: paycore.v1.ListPostingsRequest.kind:type_name -> paycore.v1.JournalKind
-	57, // 56: paycore.v1.ListPostingsRequest.repayment_kind:type_name -> paycore.v1.RepaymentKind
-	58, // 57: paycore.v1.ListPostingsResponse.postings:type_name -> paycore.v1.Posting
-	59, // 58: paycore.v1.ListPostingsResponse.position:type_name -> paycore.v1.Position
-	30, // 59: paycore.v1.BatchListPostingsResponse.statements:type_name -> paycore.v1.AccountPostings
-	27, // 60: paycore.v1.AccountPostings.page:type_name -> paycore.v1.ListPostingsResponse
-	0,  // 61: paycore.v1.LookupOutcomeRequest.operation:type_name -> paycore.v1.Operation
-	1,  // 62: paycore.v1.Payments.OpenAccount:input_type -> paycore.v1.OpenAccountRequest
-	24, // 63: paycore.v1.Payments.GetAccount:input_type -> paycore.v1.GetAccountRequest
-	2,  // 64: paycore.v1.Payments.FreezeAccount:input_type -> paycore.v1.FreezeAccountRequest
-	3,  // 65: paycore.v1.Payments.UnfreezeAccount:input_type -> paycore.v1.UnfreezeAccountRequest
-	4,  // 66: paycore.v1.Payments.CloseAccount:input_type -> paycore.v1.CloseAccountRequest
-	5,  // 67: paycore.v1.Payments.Transfer:input_type -> paycore.v1.TransferRequest
-	6,  // 68: paycore.v1.Payments.MultiTransfer:input_type -> paycore.v1.MultiTransferRequest
-	8,  // 69: paycore.v1.Payments.ReverseTransfer:input_type -> paycore.v1.ReverseTransferRequest
-	9,  // 70: paycore.v1.Payments.PlaceHold:input_type -> paycore.v1.PlaceHoldRequest
-	25, // 71: paycore.v1.Payments.GetHold:input_type -> paycore.v1.GetHoldRequest
-	10, // 72: paycore.v1.Payments.PostHold:input_type -> paycore.v1.PostHoldRequest
-	11, // 73: paycore.v1.Payments.VoidHold:input_type -> paycore.v1.VoidHoldRequest
-	16, // 74: paycore.v1.Payments.SubmitBatch:input_type -> paycore.v1.SubmitBatchRequest
-	18, // 75: paycore.v1.Payments.Session:input_type -> paycore.v1.SessionRequest
-	26, // 76: paycore.v1.Payments.ListPostings:input_type -> paycore.v1.ListPostingsRequest
-	28, // 77: paycore.v1.Payments.BatchListPostings:input_type -> paycore.v1.BatchListPostingsRequest
-	31, // 78: paycore.v1.Payments.LookupOutcome:input_type -> paycore.v1.LookupOutcomeRequest
-	54, // 79: paycore.v1.Payments.OpenAccount:output_type -> paycore.v1.Posted
-	53, // 80: paycore.v1.Payments.GetAccount:output_type -> paycore.v1.Account
-	54, // 81: paycore.v1.Payments.FreezeAccount:output_type -> paycore.v1.Posted
-	54, // 82: paycore.v1.Payments.UnfreezeAccount:output_type -> paycore.v1.Posted
-	54, // 83: paycore.v1.Payments.CloseAccount:output_type -> paycore.v1.Posted
-	54, // 84: paycore.v1.Payments.Transfer:output_type -> paycore.v1.Posted
-	54, // 85: paycore.v1.Payments.MultiTransfer:output_type -> paycore.v1.Posted
-	54, // 86: paycore.v1.Payments.ReverseTransfer:output_type -> paycore.v1.Posted
-	54, // 87: paycore.v1.Payments.PlaceHold:output_type -> paycore.v1.Posted
-	60, // 88: paycore.v1.Payments.GetHold:output_type -> paycore.v1.Hold
-	54, // 89: paycore.v1.Payments.PostHold:output_type -> paycore.v1.Posted
-	54, // 90: paycore.v1.Payments.VoidHold:output_type -> paycore.v1.Posted
-	17, // 91: paycore.v1.Payments.SubmitBatch:output_type -> paycore.v1.SubmitBatchResponse
-	19, // 92: paycore.v1.Payments.Session:output_type -> paycore.v1.SessionResponse
-	27, // 93: paycore.v1.Payments.ListPostings:output_type -> paycore.v1.ListPostingsResponse
-	29, // 94: paycore.v1.Payments.BatchListPostings:output_type -> paycore.v1.BatchListPostingsResponse
-	20, // 95: paycore.v1.Payments.LookupOutcome:output_type -> paycore.v1.Outcome
-	79, // [79:96] is the sub-list for method output_type
-	62, // [62:79] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	21, // 51: paycore.v1.Outcome.key_in_use:type_name -> paycore.v1.Rejected
+	36, // 52: paycore.v1.Rejected.metadata:type_name -> paycore.v1.Rejected.MetadataEntry
+	23, // 53: paycore.v1.Failed.field_violations:type_name -> paycore.v1.FieldViolation
+	55, // 54: paycore.v1.ListPostingsRequest.since_time:type_name -> google.protobuf.Timestamp
+	55, // 55: paycore.v1.ListPostingsRequest.until_time:type_name -> google.protobuf.Timestamp
+	56, // 56: paycore.v1.ListPostingsRequest.kind:type_name -> paycore.v1.JournalKind
+	57, // 57: paycore.v1.ListPostingsRequest.repayment_kind:type_name -> paycore.v1.RepaymentKind
+	58, // 58: paycore.v1.ListPostingsResponse.postings:type_name -> paycore.v1.Posting
+	59, // 59: paycore.v1.ListPostingsResponse.position:type_name -> paycore.v1.Position
+	30, // 60: paycore.v1.BatchListPostingsResponse.statements:type_name -> paycore.v1.AccountPostings
+	27, // 61: paycore.v1.AccountPostings.page:type_name -> paycore.v1.ListPostingsResponse
+	0,  // 62: paycore.v1.LookupOutcomeRequest.operation:type_name -> paycore.v1.Operation
+	1,  // 63: paycore.v1.Payments.OpenAccount:input_type -> paycore.v1.OpenAccountRequest
+	24, // 64: paycore.v1.Payments.GetAccount:input_type -> paycore.v1.GetAccountRequest
+	2,  // 65: paycore.v1.Payments.FreezeAccount:input_type -> paycore.v1.FreezeAccountRequest
+	3,  // 66: paycore.v1.Payments.UnfreezeAccount:input_type -> paycore.v1.UnfreezeAccountRequest
+	4,  // 67: paycore.v1.Payments.CloseAccount:input_type -> paycore.v1.CloseAccountRequest
+	5,  // 68: paycore.v1.Payments.Transfer:input_type -> paycore.v1.TransferRequest
+	6,  // 69: paycore.v1.Payments.MultiTransfer:input_type -> paycore.v1.MultiTransferRequest
+	8,  // 70: paycore.v1.Payments.ReverseTransfer:input_type -> paycore.v1.ReverseTransferRequest
+	9,  // 71: paycore.v1.Payments.PlaceHold:input_type -> paycore.v1.PlaceHoldRequest
+	25, // 72: paycore.v1.Payments.GetHold:input_type -> paycore.v1.GetHoldRequest
+	10, // 73: paycore.v1.Payments.PostHold:input_type -> paycore.v1.PostHoldRequest
+	11, // 74: paycore.v1.Payments.VoidHold:input_type -> paycore.v1.VoidHoldRequest
+	16, // 75: paycore.v1.Payments.SubmitBatch:input_type -> paycore.v1.SubmitBatchRequest
+	18, // 76: paycore.v1.Payments.Session:input_type -> paycore.v1.SessionRequest
+	26, // 77: paycore.v1.Payments.ListPostings:input_type -> paycore.v1.ListPostingsRequest
+	28, // 78: paycore.v1.Payments.BatchListPostings:input_type -> paycore.v1.BatchListPostingsRequest
+	31, // 79: paycore.v1.Payments.LookupOutcome:input_type -> paycore.v1.LookupOutcomeRequest
+	54, // 80: paycore.v1.Payments.OpenAccount:output_type -> paycore.v1.Posted
+	53, // 81: paycore.v1.Payments.GetAccount:output_type -> paycore.v1.Account
+	54, // 82: paycore.v1.Payments.FreezeAccount:output_type -> paycore.v1.Posted
+	54, // 83: paycore.v1.Payments.UnfreezeAccount:output_type -> paycore.v1.Posted
+	54, // 84: paycore.v1.Payments.CloseAccount:output_type -> paycore.v1.Posted
+	54, // 85: paycore.v1.Payments.Transfer:output_type -> paycore.v1.Posted
+	54, // 86: paycore.v1.Payments.MultiTransfer:output_type -> paycore.v1.Posted
+	54, // 87: paycore.v1.Payments.ReverseTransfer:output_type -> paycore.v1.Posted
+	54, // 88: paycore.v1.Payments.PlaceHold:output_type -> paycore.v1.Posted
+	60, // 89: paycore.v1.Payments.GetHold:output_type -> paycore.v1.Hold
+	54, // 90: paycore.v1.Payments.PostHold:output_type -> paycore.v1.Posted
+	54, // 91: paycore.v1.Payments.VoidHold:output_type -> paycore.v1.Posted
+	17, // 92: paycore.v1.Payments.SubmitBatch:output_type -> paycore.v1.SubmitBatchResponse
+	19, // 93: paycore.v1.Payments.Session:output_type -> paycore.v1.SessionResponse
+	27, // 94: paycore.v1.Payments.ListPostings:output_type -> paycore.v1.ListPostingsResponse
+	29, // 95: paycore.v1.Payments.BatchListPostings:output_type -> paycore.v1.BatchListPostingsResponse
+	20, // 96: paycore.v1.Payments.LookupOutcome:output_type -> paycore.v1.Outcome
+	80, // [80:97] is the sub-list for method output_type
+	63, // [63:80] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_payments_proto_init() }
@@ -3308,6 +3349,7 @@ func file_paycore_v1_payments_proto_init() {
 		(*Outcome_Rejected)(nil),
 		(*Outcome_Failed)(nil),
 		(*Outcome_PartlyPaid)(nil),
+		(*Outcome_KeyInUse)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -8,51 +8,6 @@ import (
 )
 
 // String hides the sensitive fields.
-func (x *VerifyCardRequest) String() string { return redacted(x) }
-
-// Format prints String for every verb.
-func (x *VerifyCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
-
-// LogValue keeps a structured log from reading the fields.
-func (x *VerifyCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
-
-// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
-func (x *VerifyCardRequest) MarshalJSON() ([]byte, error) {
-	type plain VerifyCardRequest
-	return marshalWithoutSecret(x, (*plain)(x))
-}
-
-// String hides the sensitive fields.
-func (x *ConfirmCardRequest) String() string { return redacted(x) }
-
-// Format prints String for every verb.
-func (x *ConfirmCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
-
-// LogValue keeps a structured log from reading the fields.
-func (x *ConfirmCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
-
-// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
-func (x *ConfirmCardRequest) MarshalJSON() ([]byte, error) {
-	type plain ConfirmCardRequest
-	return marshalWithoutSecret(x, (*plain)(x))
-}
-
-// String hides the sensitive fields.
-func (x *SetRepaymentPlanRequest) String() string { return redacted(x) }
-
-// Format prints String for every verb.
-func (x *SetRepaymentPlanRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
-
-// LogValue keeps a structured log from reading the fields.
-func (x *SetRepaymentPlanRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
-
-// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
-func (x *SetRepaymentPlanRequest) MarshalJSON() ([]byte, error) {
-	type plain SetRepaymentPlanRequest
-	return marshalWithoutSecret(x, (*plain)(x))
-}
-
-// String hides the sensitive fields.
 func (x *CreateEnvelopeRequest) String() string { return redacted(x) }
 
 // Format prints String for every verb.
@@ -133,6 +88,60 @@ func (x *SessionRequest) LogValue() slog.Value { return slog.StringValue(x.Strin
 // MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
 func (x *SessionRequest) MarshalJSON() ([]byte, error) {
 	type plain SessionRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
+
+// String hides the sensitive fields.
+func (x *GetImportSecretResponse) String() string { return redacted(x) }
+
+// Format prints String for every verb.
+func (x *GetImportSecretResponse) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
+
+// LogValue keeps a structured log from reading the fields.
+func (x *GetImportSecretResponse) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// String hides the sensitive fields.
+func (x *VerifyCardRequest) String() string { return redacted(x) }
+
+// Format prints String for every verb.
+func (x *VerifyCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
+
+// LogValue keeps a structured log from reading the fields.
+func (x *VerifyCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *VerifyCardRequest) MarshalJSON() ([]byte, error) {
+	type plain VerifyCardRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
+
+// String hides the sensitive fields.
+func (x *ConfirmCardRequest) String() string { return redacted(x) }
+
+// Format prints String for every verb.
+func (x *ConfirmCardRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
+
+// LogValue keeps a structured log from reading the fields.
+func (x *ConfirmCardRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *ConfirmCardRequest) MarshalJSON() ([]byte, error) {
+	type plain ConfirmCardRequest
+	return marshalWithoutSecret(x, (*plain)(x))
+}
+
+// String hides the sensitive fields.
+func (x *SetRepaymentPlanRequest) String() string { return redacted(x) }
+
+// Format prints String for every verb.
+func (x *SetRepaymentPlanRequest) Format(state fmt.State, _ rune) { fmt.Fprint(state, x.String()) }
+
+// LogValue keeps a structured log from reading the fields.
+func (x *SetRepaymentPlanRequest) LogValue() slog.Value { return slog.StringValue(x.String()) }
+
+// MarshalJSON fails if the request has a secret, because loggers encode requests as JSON. To store or forward one, use protojson.
+func (x *SetRepaymentPlanRequest) MarshalJSON() ([]byte, error) {
+	type plain SetRepaymentPlanRequest
 	return marshalWithoutSecret(x, (*plain)(x))
 }
 

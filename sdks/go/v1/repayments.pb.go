@@ -289,7 +289,9 @@ type CreateRepaymentRequest struct {
 	FromCard string `protobuf:"bytes,5,opt,name=from_card,json=fromCard,proto3" json:"from_card,omitempty"`
 	// How the payer chose the amount, relative to the bill from `GetCardBill`. Stored with the repayment. Only for
 	// repaying a bound card.
-	Portion       RepaymentPortion `protobuf:"varint,6,opt,name=portion,proto3,enum=paycore.v1.RepaymentPortion" json:"portion,omitempty"`
+	Portion RepaymentPortion `protobuf:"varint,6,opt,name=portion,proto3,enum=paycore.v1.RepaymentPortion" json:"portion,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -362,6 +364,13 @@ func (x *CreateRepaymentRequest) GetPortion() RepaymentPortion {
 	return RepaymentPortion_REPAYMENT_PORTION_UNSPECIFIED
 }
 
+func (x *CreateRepaymentRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
+}
+
 // Tops up an account from a bound card.
 type CreateTopUpRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -370,7 +379,9 @@ type CreateTopUpRequest struct {
 	// The card: `accounts/acc_…/cards/card_…`.
 	Card string `protobuf:"bytes,2,opt,name=card,proto3" json:"card,omitempty"`
 	// The amount, at most 50,000.00.
-	Amount        *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	Amount *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -424,6 +435,13 @@ func (x *CreateTopUpRequest) GetAmount() *Money {
 		return x.Amount
 	}
 	return nil
+}
+
+func (x *CreateTopUpRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
 }
 
 // Withdraws to a bound card.
@@ -1684,18 +1702,20 @@ var File_paycore_v1_repayments_proto protoreflect.FileDescriptor
 const file_paycore_v1_repayments_proto_rawDesc = "" +
 	"\n" +
 	"\x1bpaycore/v1/repayments.proto\x12\n" +
-	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\x89\x03\n" +
+	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\xa2\x03\n" +
 	"\x16CreateRepaymentRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12+\n" +
 	"\rpayer_account\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\fpayerAccount\x12b\n" +
 	"\x04card\x18\x03 \x01(\tBN\x8a\xb5\x18J\b\x01*D^(card_[0-9a-fA-F]{16}|(banks/)?[^/]{1,63}/(cards/)?[!-.0-~]{1,64})$0\x01R\x04card\x121\n" +
 	"\x06amount\x18\x04 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12;\n" +
 	"\tfrom_card\x18\x05 \x01(\tB\x1e\x8a\xb5\x18\x1a*\x16^card_[0-9a-fA-F]{16}$0\x01R\bfromCard\x12E\n" +
-	"\aportion\x18\x06 \x01(\x0e2\x1c.paycore.v1.RepaymentPortionB\r\x8a\xb5\x18\tR\aPortionR\aportion\"\x91\x01\n" +
+	"\aportion\x18\x06 \x01(\x0e2\x1c.paycore.v1.RepaymentPortionB\r\x8a\xb5\x18\tR\aPortionR\aportion\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\"\xaa\x01\n" +
 	"\x12CreateTopUpRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04card\x18\x02 \x01(\tR\x04card\x121\n" +
-	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount:\v\x8a\xb5\x18\a\n" +
+	"\x06amount\x18\x03 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait:\v\x8a\xb5\x18\a\n" +
 	"\x05TopUp\"\x99\x01\n" +
 	"\x17CreateWithdrawalRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +

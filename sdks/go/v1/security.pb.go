@@ -97,8 +97,10 @@ type SecurityStatus struct {
 	FundingOrder []string `protobuf:"bytes,11,rep,name=funding_order,json=fundingOrder,proto3" json:"funding_order,omitempty"`
 	// The credit lines whose bills are collected automatically.
 	CreditAutopays []*CreditAutopayStatus `protobuf:"bytes,12,rep,name=credit_autopays,json=creditAutopays,proto3" json:"credit_autopays,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The orders behind the risk and judicial freezes. A session does not see them.
+	FreezeOrders  []*FreezeOrder `protobuf:"bytes,20,rep,name=freeze_orders,json=freezeOrders,proto3" json:"freeze_orders,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SecurityStatus) Reset() {
@@ -215,6 +217,77 @@ func (x *SecurityStatus) GetCreditAutopays() []*CreditAutopayStatus {
 	return nil
 }
 
+func (x *SecurityStatus) GetFreezeOrders() []*FreezeOrder {
+	if x != nil {
+		return x.FreezeOrders
+	}
+	return nil
+}
+
+// A court order or a risk case for which an account is frozen.
+type FreezeOrder struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The authority that ordered the freeze.
+	Authority Authority `protobuf:"varint,1,opt,name=authority,proto3,enum=paycore.v1.Authority" json:"authority,omitempty"`
+	// What it blocks.
+	Scope FreezeScope `protobuf:"varint,2,opt,name=scope,proto3,enum=paycore.v1.FreezeScope" json:"scope,omitempty"`
+	// The name by which to lift it.
+	Reference     string `protobuf:"bytes,3,opt,name=reference,proto3" json:"reference,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FreezeOrder) Reset() {
+	*x = FreezeOrder{}
+	mi := &file_paycore_v1_security_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FreezeOrder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FreezeOrder) ProtoMessage() {}
+
+func (x *FreezeOrder) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_security_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FreezeOrder.ProtoReflect.Descriptor instead.
+func (*FreezeOrder) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_security_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *FreezeOrder) GetAuthority() Authority {
+	if x != nil {
+		return x.Authority
+	}
+	return Authority_AUTHORITY_UNSPECIFIED
+}
+
+func (x *FreezeOrder) GetScope() FreezeScope {
+	if x != nil {
+		return x.Scope
+	}
+	return FreezeScope_FREEZE_SCOPE_UNSPECIFIED
+}
+
+func (x *FreezeOrder) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
 // The autopay of a credit line.
 type CreditAutopayStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -230,7 +303,7 @@ type CreditAutopayStatus struct {
 
 func (x *CreditAutopayStatus) Reset() {
 	*x = CreditAutopayStatus{}
-	mi := &file_paycore_v1_security_proto_msgTypes[2]
+	mi := &file_paycore_v1_security_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -242,7 +315,7 @@ func (x *CreditAutopayStatus) String() string {
 func (*CreditAutopayStatus) ProtoMessage() {}
 
 func (x *CreditAutopayStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_security_proto_msgTypes[2]
+	mi := &file_paycore_v1_security_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -255,7 +328,7 @@ func (x *CreditAutopayStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreditAutopayStatus.ProtoReflect.Descriptor instead.
 func (*CreditAutopayStatus) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_security_proto_rawDescGZIP(), []int{2}
+	return file_paycore_v1_security_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CreditAutopayStatus) GetLine() string {
@@ -294,7 +367,7 @@ type PasswordStatus struct {
 
 func (x *PasswordStatus) Reset() {
 	*x = PasswordStatus{}
-	mi := &file_paycore_v1_security_proto_msgTypes[3]
+	mi := &file_paycore_v1_security_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -306,7 +379,7 @@ func (x *PasswordStatus) String() string {
 func (*PasswordStatus) ProtoMessage() {}
 
 func (x *PasswordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_security_proto_msgTypes[3]
+	mi := &file_paycore_v1_security_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -319,7 +392,7 @@ func (x *PasswordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PasswordStatus.ProtoReflect.Descriptor instead.
 func (*PasswordStatus) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_security_proto_rawDescGZIP(), []int{3}
+	return file_paycore_v1_security_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PasswordStatus) GetIsSet() bool {
@@ -360,7 +433,7 @@ type RiskDecision struct {
 
 func (x *RiskDecision) Reset() {
 	*x = RiskDecision{}
-	mi := &file_paycore_v1_security_proto_msgTypes[4]
+	mi := &file_paycore_v1_security_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -372,7 +445,7 @@ func (x *RiskDecision) String() string {
 func (*RiskDecision) ProtoMessage() {}
 
 func (x *RiskDecision) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_security_proto_msgTypes[4]
+	mi := &file_paycore_v1_security_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -385,7 +458,7 @@ func (x *RiskDecision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RiskDecision.ProtoReflect.Descriptor instead.
 func (*RiskDecision) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_security_proto_rawDescGZIP(), []int{4}
+	return file_paycore_v1_security_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RiskDecision) GetVerdict() string {
@@ -423,7 +496,7 @@ const file_paycore_v1_security_proto_rawDesc = "" +
 	"\x19paycore/v1/security.proto\x12\n" +
 	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16paycore/v1/cards.proto\x1a!paycore/v1/credit_resources.proto\x1a\x1apaycore/v1/customers.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\x1a\x1fpaycore/v1/service_orders.proto\x1a\x18paycore/v1/wallets.proto\"4\n" +
 	"\x18GetSecurityStatusRequest\x12\x18\n" +
-	"\aaccount\x18\x01 \x01(\tR\aaccount\"\xc8\x05\n" +
+	"\aaccount\x18\x01 \x01(\tR\aaccount\"\x8e\x06\n" +
 	"\x0eSecurityStatus\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12#\n" +
 	"\rcurrency_code\x18\x02 \x01(\tR\fcurrencyCode\x12,\n" +
@@ -439,7 +512,12 @@ const file_paycore_v1_security_proto_rawDesc = "" +
 	"\x1fhas_more_service_authorizations\x18\n" +
 	" \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\x1chasMoreServiceAuthorizations\x12#\n" +
 	"\rfunding_order\x18\v \x03(\tR\ffundingOrder\x12H\n" +
-	"\x0fcredit_autopays\x18\f \x03(\v2\x1f.paycore.v1.CreditAutopayStatusR\x0ecreditAutopays\"z\n" +
+	"\x0fcredit_autopays\x18\f \x03(\v2\x1f.paycore.v1.CreditAutopayStatusR\x0ecreditAutopays\x12D\n" +
+	"\rfreeze_orders\x18\x14 \x03(\v2\x17.paycore.v1.FreezeOrderB\x06\x8a\xb5\x18\x02\x10\x01R\ffreezeOrders\"\x8f\x01\n" +
+	"\vFreezeOrder\x123\n" +
+	"\tauthority\x18\x01 \x01(\x0e2\x15.paycore.v1.AuthorityR\tauthority\x12-\n" +
+	"\x05scope\x18\x02 \x01(\x0e2\x17.paycore.v1.FreezeScopeR\x05scope\x12\x1c\n" +
+	"\treference\x18\x03 \x01(\tR\treference\"z\n" +
 	"\x13CreditAutopayStatus\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x123\n" +
 	"\aautopay\x18\x02 \x01(\x0e2\x19.paycore.v1.CreditAutopayR\aautopay\x12\x1a\n" +
@@ -474,42 +552,48 @@ func file_paycore_v1_security_proto_rawDescGZIP() []byte {
 	return file_paycore_v1_security_proto_rawDescData
 }
 
-var file_paycore_v1_security_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_paycore_v1_security_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_paycore_v1_security_proto_goTypes = []any{
 	(*GetSecurityStatusRequest)(nil), // 0: paycore.v1.GetSecurityStatusRequest
 	(*SecurityStatus)(nil),           // 1: paycore.v1.SecurityStatus
-	(*CreditAutopayStatus)(nil),      // 2: paycore.v1.CreditAutopayStatus
-	(*PasswordStatus)(nil),           // 3: paycore.v1.PasswordStatus
-	(*RiskDecision)(nil),             // 4: paycore.v1.RiskDecision
-	(*Freeze)(nil),                   // 5: paycore.v1.Freeze
-	(*Protection)(nil),               // 6: paycore.v1.Protection
-	(*Card)(nil),                     // 7: paycore.v1.Card
-	(*CardVerification)(nil),         // 8: paycore.v1.CardVerification
-	(*ServiceAuthorization)(nil),     // 9: paycore.v1.ServiceAuthorization
-	(CreditAutopay)(0),               // 10: paycore.v1.CreditAutopay
-	(*timestamppb.Timestamp)(nil),    // 11: google.protobuf.Timestamp
-	(*Money)(nil),                    // 12: paycore.v1.Money
+	(*FreezeOrder)(nil),              // 2: paycore.v1.FreezeOrder
+	(*CreditAutopayStatus)(nil),      // 3: paycore.v1.CreditAutopayStatus
+	(*PasswordStatus)(nil),           // 4: paycore.v1.PasswordStatus
+	(*RiskDecision)(nil),             // 5: paycore.v1.RiskDecision
+	(*Freeze)(nil),                   // 6: paycore.v1.Freeze
+	(*Protection)(nil),               // 7: paycore.v1.Protection
+	(*Card)(nil),                     // 8: paycore.v1.Card
+	(*CardVerification)(nil),         // 9: paycore.v1.CardVerification
+	(*ServiceAuthorization)(nil),     // 10: paycore.v1.ServiceAuthorization
+	(Authority)(0),                   // 11: paycore.v1.Authority
+	(FreezeScope)(0),                 // 12: paycore.v1.FreezeScope
+	(CreditAutopay)(0),               // 13: paycore.v1.CreditAutopay
+	(*timestamppb.Timestamp)(nil),    // 14: google.protobuf.Timestamp
+	(*Money)(nil),                    // 15: paycore.v1.Money
 }
 var file_paycore_v1_security_proto_depIdxs = []int32{
-	5,  // 0: paycore.v1.SecurityStatus.freezes:type_name -> paycore.v1.Freeze
-	3,  // 1: paycore.v1.SecurityStatus.password:type_name -> paycore.v1.PasswordStatus
-	6,  // 2: paycore.v1.SecurityStatus.protection:type_name -> paycore.v1.Protection
-	7,  // 3: paycore.v1.SecurityStatus.cards:type_name -> paycore.v1.Card
-	8,  // 4: paycore.v1.SecurityStatus.card_verification:type_name -> paycore.v1.CardVerification
-	4,  // 5: paycore.v1.SecurityStatus.risk_decisions:type_name -> paycore.v1.RiskDecision
-	9,  // 6: paycore.v1.SecurityStatus.service_authorizations:type_name -> paycore.v1.ServiceAuthorization
-	2,  // 7: paycore.v1.SecurityStatus.credit_autopays:type_name -> paycore.v1.CreditAutopayStatus
-	10, // 8: paycore.v1.CreditAutopayStatus.autopay:type_name -> paycore.v1.CreditAutopay
-	11, // 9: paycore.v1.PasswordStatus.unlock_time:type_name -> google.protobuf.Timestamp
-	11, // 10: paycore.v1.RiskDecision.decide_time:type_name -> google.protobuf.Timestamp
-	12, // 11: paycore.v1.RiskDecision.amount:type_name -> paycore.v1.Money
-	0,  // 12: paycore.v1.Security.GetSecurityStatus:input_type -> paycore.v1.GetSecurityStatusRequest
-	1,  // 13: paycore.v1.Security.GetSecurityStatus:output_type -> paycore.v1.SecurityStatus
-	13, // [13:14] is the sub-list for method output_type
-	12, // [12:13] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	6,  // 0: paycore.v1.SecurityStatus.freezes:type_name -> paycore.v1.Freeze
+	4,  // 1: paycore.v1.SecurityStatus.password:type_name -> paycore.v1.PasswordStatus
+	7,  // 2: paycore.v1.SecurityStatus.protection:type_name -> paycore.v1.Protection
+	8,  // 3: paycore.v1.SecurityStatus.cards:type_name -> paycore.v1.Card
+	9,  // 4: paycore.v1.SecurityStatus.card_verification:type_name -> paycore.v1.CardVerification
+	5,  // 5: paycore.v1.SecurityStatus.risk_decisions:type_name -> paycore.v1.RiskDecision
+	10, // 6: paycore.v1.SecurityStatus.service_authorizations:type_name -> paycore.v1.ServiceAuthorization
+	3,  // 7: paycore.v1.SecurityStatus.credit_autopays:type_name -> paycore.v1.CreditAutopayStatus
+	2,  // 8: paycore.v1.SecurityStatus.freeze_orders:type_name -> paycore.v1.FreezeOrder
+	11, // 9: paycore.v1.FreezeOrder.authority:type_name -> paycore.v1.Authority
+	12, // 10: paycore.v1.FreezeOrder.scope:type_name -> paycore.v1.FreezeScope
+	13, // 11: paycore.v1.CreditAutopayStatus.autopay:type_name -> paycore.v1.CreditAutopay
+	14, // 12: paycore.v1.PasswordStatus.unlock_time:type_name -> google.protobuf.Timestamp
+	14, // 13: paycore.v1.RiskDecision.decide_time:type_name -> google.protobuf.Timestamp
+	15, // 14: paycore.v1.RiskDecision.amount:type_name -> paycore.v1.Money
+	0,  // 15: paycore.v1.Security.GetSecurityStatus:input_type -> paycore.v1.GetSecurityStatusRequest
+	1,  // 16: paycore.v1.Security.GetSecurityStatus:output_type -> paycore.v1.SecurityStatus
+	16, // [16:17] is the sub-list for method output_type
+	15, // [15:16] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_security_proto_init() }
@@ -531,7 +615,7 @@ func file_paycore_v1_security_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_security_proto_rawDesc), len(file_paycore_v1_security_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -670,8 +670,10 @@ type ReturnServiceOrderRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The order: `service-orders/sord_…`.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// The value of the goods, in minor units. It becomes a discount. Default: the whole total.
-	AmountMinor   *int64 `protobuf:"varint,3,opt,name=amount_minor,json=amountMinor,proto3,oneof" json:"amount_minor,omitempty"`
+	// The value of the goods, in minor units. It becomes a discount. A merchant sends this or `all`.
+	AmountMinor *int64 `protobuf:"varint,3,opt,name=amount_minor,json=amountMinor,proto3,oneof" json:"amount_minor,omitempty"`
+	// Returns goods for the whole total, instead of an `amount_minor`.
+	All           bool `protobuf:"varint,4,opt,name=all,proto3" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -727,6 +729,13 @@ func (x *ReturnServiceOrderRequest) GetAmountMinor() int64 {
 	return 0
 }
 
+func (x *ReturnServiceOrderRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
 // Marks a service order as paid elsewhere.
 type SyncServiceOrderRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -735,6 +744,7 @@ type SyncServiceOrderRequest struct {
 	// The order: `service-orders/sord_…`.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// When the customer paid. A default or an overdue step after that is withdrawn. The default, and the latest, is now.
+	// Required if the order has defaulted.
 	PaidTime      *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=paid_time,json=paidTime,proto3" json:"paid_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -797,7 +807,9 @@ type CollectServiceOrderRequest struct {
 	// Idempotency key, scoped to the order.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The order: `service-orders/sord_…`.
-	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Answer as soon as the attempt starts. Success then does not mean that the order is paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -846,6 +858,13 @@ func (x *CollectServiceOrderRequest) GetName() string {
 	return ""
 }
 
+func (x *CollectServiceOrderRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
+}
+
 // Pays a service order.
 type PayServiceOrderRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -856,7 +875,9 @@ type PayServiceOrderRequest struct {
 	// `wallet`, `credit`, or one of the customer's cards: `card_…`. Default: `wallet`.
 	Source string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	// The payment password, if the customer has one.
-	Password      string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
+	Password string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
+	// Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid.
+	NoWait        bool `protobuf:"varint,77,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -913,6 +934,13 @@ func (x *PayServiceOrderRequest) GetPassword() string {
 		return x.Password
 	}
 	return ""
+}
+
+func (x *PayServiceOrderRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
 }
 
 // Reads a service order.
@@ -2323,24 +2351,27 @@ const file_paycore_v1_service_orders_proto_rawDesc = "" +
 	"\tdiscounts\x18\x04 \x03(\v2\x17.paycore.v1.ServiceItemB\x06\x8a\xb5\x18\x02 \x1eR\tdiscounts\x12)\n" +
 	"\vtotal_minor\x18\x05 \x01(\x03B\b\x8a\xb5\x18\x04\b\x01\x18\x00R\n" +
 	"totalMinor\x12\x1f\n" +
-	"\x06reason\x18\x06 \x01(\tB\a\x8a\xb5\x18\x03 \xa0\x01R\x06reason\"\x99\x01\n" +
+	"\x06reason\x18\x06 \x01(\tB\a\x8a\xb5\x18\x03 \xa0\x01R\x06reason\"\xab\x01\n" +
 	"\x19ReturnServiceOrderRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12.\n" +
-	"\famount_minor\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01H\x00R\vamountMinor\x88\x01\x01B\x0f\n" +
+	"\famount_minor\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01H\x00R\vamountMinor\x88\x01\x01\x12\x10\n" +
+	"\x03all\x18\x04 \x01(\bR\x03allB\x0f\n" +
 	"\r_amount_minor\"\x8f\x01\n" +
 	"\x17SyncServiceOrderRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x127\n" +
-	"\tpaid_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\bpaidTime\"Y\n" +
+	"\tpaid_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\bpaidTime\"r\n" +
 	"\x1aCollectServiceOrderRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x91\x01\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\"\xaa\x01\n" +
 	"\x16PayServiceOrderRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06source\x18\x03 \x01(\tR\x06source\x12\"\n" +
-	"\bpassword\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\",\n" +
+	"\bpassword\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\bpassword\x12\x17\n" +
+	"\ano_wait\x18M \x01(\bR\x06noWait\",\n" +
 	"\x16GetServiceOrderRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"f\n" +
 	"\x17FindServiceOrderRequest\x12)\n" +

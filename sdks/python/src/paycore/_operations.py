@@ -113,7 +113,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/charges:collect", "keyed", body=body), options)
 
     def collect_service_order(self, id: str, body: m.CollectServiceOrder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Starts an extra collection attempt for the merchant."""
+        """Makes an extra collection attempt for the merchant."""
         return self._transport.json(Request("POST", "/v1/service-orders/{id}:collect", "keyed", [id], body=body or {}), options)
 
     def complete_service_order(self, id: str, body: m.CompleteServiceOrder, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -445,7 +445,7 @@ class Operations:
         return self._transport.json(Request("GET", "/v1/accounts/{id}/pending", "read", [id], query=query), options)
 
     def get_portfolio(self, query: m.GetPortfolioQuery | None = None, **options: Unpack[Options]) -> m.GetPortfolioResponse:
-        """Sums a page of the tenant's credit lines by product."""
+        """Sums all of the tenant's credit lines by product."""
         return self._transport.json(Request("GET", "/v1/credit-portfolio", "read", query=query), options)
 
     def iter_get_portfolio(self, query: m.GetPortfolioQuery | None = None, **options: Unpack[Options]) -> Iterator[m.PortfolioRow]:
@@ -829,7 +829,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/service-orders/{id}:pay", "keyed", [id], body=body or {}), options)
 
     def pay_with_credit(self, id: str, credit_line: str, body: m.PayWithCredit, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Pays a merchant with credit."""
+        """Pays a merchant with credit: its charge, or an account that has buckets or the metadata `merchant` = `true`."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:pay", "keyed", [id, credit_line], body=body), options)
 
     def place_hold(self, body: m.PlaceHold, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -945,7 +945,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/services/{id}:review", "keyed", [id], body=body), options)
 
     def revoke_api_key(self, id: str, body: m.RevokeApiKey | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Revokes an API key."""
+        """Revokes an API key, also one of the key file."""
         return self._transport.json(Request("POST", "/v1/api-keys/{id}:revoke", "keyed", [id], body=body or {}), options)
 
     def revoke_authorization(self, id: str, authorization: str = "", body: m.RevokeAuthorization | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -1057,11 +1057,11 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:plan", "keyed", [id, card], body=body), options)
 
     def set_score_inputs(self, id: str, body: m.SetScoreInputs, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Supplies social and asset inputs."""
+        """Supplies social and asset inputs, and keeps those that it omits."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/score:setInputs", "keyed", [id], body=body), options)
 
     def set_tenant_endpoint(self, body: m.SetTenantEndpoint, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Creates or replaces the tenant's webhook endpoint."""
+        """Creates or changes the tenant's webhook endpoint, and keeps the settings that the request omits."""
         return self._transport.json(Request("POST", "/v1/endpoint:set", "keyed", body=body), options)
 
     def set_wallet_defaults(self, body: m.SetWalletDefaults, **options: Unpack[WriteOptions]) -> m.Posted:

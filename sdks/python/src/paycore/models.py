@@ -370,7 +370,7 @@ class BindCard(TypedDict):
     bank: str
     """The issuing bank's name in the cluster configuration."""
     is_others: NotRequired[bool]
-    """Whether the card belongs to a third party. Such cards have a lower limit per repayment."""
+    """Whether the card belongs to a third party. Such a card is never debited, and has a lower limit per repayment."""
     label: NotRequired[str]
     """The customer's label for the card, at most 64 bytes."""
     number: str
@@ -685,6 +685,9 @@ class ClusterShard(TypedDict):
 class CollectServiceOrder(TypedDict):
     """Starts a collection attempt."""
 
+    no_wait: NotRequired[bool]
+    """Answer as soon as the attempt starts. Success then does not mean that the order is paid."""
+
 
 class ConfigureService(TypedDict):
     """Changes at least one setting. The others stay as they are."""
@@ -809,11 +812,11 @@ class CreatePaymentCode(TypedDict):
 
 CredentialAction: TypeAlias = Literal["unspecified", "keep", "end"]
 """
-What the revocation of an API key does to sessions and merchant keys.
+What the revocation of a key does to what that key may have created or read.
 
 - `unspecified`: Not set.
-- `keep`: They stay valid, as for a routine rotation.
-- `end`: The key has leaked. All that its tenant has are ended, or every tenant's for an `admin` key. It takes three seconds.
+- `keep`: It stays valid, as for a routine rotation.
+- `end`: The key has leaked, so all of it ends. A webhook endpoint stops, and gets new keys.
 """
 
 
@@ -1477,8 +1480,8 @@ class EndpointSecret(TypedDict):
     """
     signing_secrets: list[str]
     """
-    Standard Webhooks secrets, `whsec_…`, newest first. For 24 hours after a rotation there are two, and both
-    sign.
+    Standard Webhooks secrets, `whsec_…`. After a rotation the previous one is left out, although it also signs for 24 hours.
+    There are several only while the cluster's own secret is rotated.
     """
 
 
@@ -2544,8 +2547,7 @@ class Pay(TypedDict):
     from_card: NotRequired[str]
     """
     The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The card is debited first, and the
-    response names a repayment that tracks the result. If the payee can no longer be paid by then, the money stays in
-    the payer's account.
+    response names that debit's repayment. If the payee cannot be paid by then, the money returns to the card.
     """
     is_confirmed: NotRequired[bool]
     """
@@ -2557,6 +2559,8 @@ class Pay(TypedDict):
     A note that both sides see, at most 256 bytes. Only a payment from the balance to an account takes one, and not
     by its QR code.
     """
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
     payee: str
     """
     The payee: `accounts/acc_…` or `charges/chg_…`. The prefix `paycore:` marks a scanned QR code. An account's code is
@@ -2582,6 +2586,8 @@ class PayOffCredit(TypedDict):
 
     card: NotRequired[str]
     """A bound card to pay from. Defaults to the wallet."""
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
     quoted: NotRequired[Money]
     """The quoted price. A higher one is refused. Required if the product charges for repaying a plan early."""
 
@@ -2598,6 +2604,8 @@ class PayOutIncome(TypedDict):
 class PayServiceOrder(TypedDict):
     """Pays a service order."""
 
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
     password: NotRequired[str]
     """The payment password, if the customer has one."""
     source: NotRequired[str]
@@ -2788,6 +2796,10 @@ class PrepayCreditPlan(TypedDict):
     """A bound card to pay from. Defaults to the wallet."""
     lower_payment: NotRequired[bool]
     """Keep the plan's end and lower its payment, instead of shortening it."""
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
+    quoted: NotRequired[Money]
+    """The quoted price. A higher one is refused. Required if the product charges for repaying early."""
 
 
 class PriorityTraffic(TypedDict):
@@ -2929,8 +2941,10 @@ class RefundCharge(TypedDict):
 class RefundCreditPurchase(TypedDict):
     """Refunds a purchase out of the account that it paid, within 365 days."""
 
+    all: NotRequired[bool]
+    """Refunds all that was not refunded, instead of an `amount`."""
     amount: NotRequired[Money]
-    """The amount. Defaults to all that was not refunded."""
+    """The amount. Required without `all`."""
     transfer: str
     """The transfer that paid it, `transfers/tr_…`, or its activity. A purchase from before feature level 3 may need the activity."""
 
@@ -2975,6 +2989,8 @@ class RepayCredit(TypedDict):
     """A bound card to pay from. Defaults to the wallet."""
     dearest_first: NotRequired[bool]
     """Pay the debt with the highest rate first, instead of the oldest bill."""
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
 
 
 RepaymentKind: TypeAlias = Literal[
@@ -3039,7 +3055,9 @@ class ReplayEvents(TypedDict):
     """Redelivers events."""
 
     after: NotRequired[str]
-    """Redeliver the events after this one, `evt_…`. Default: all events."""
+    """Redeliver the events after this one, `evt_…`. Required unless `all` is set."""
+    all: NotRequired[bool]
+    """Start at the account's first event, unless `after` is set."""
 
 
 class ReplayTenantEvents(TypedDict):
@@ -3114,8 +3132,10 @@ class ReturnOffer(TypedDict):
 class ReturnServiceOrder(TypedDict):
     """Returns goods of a pay-later order."""
 
+    all: NotRequired[bool]
+    """Returns goods for the whole total, instead of an `amount_minor`."""
     amount_minor: NotRequired[int]
-    """The value of the goods, in minor units. It becomes a discount. Default: the whole total."""
+    """The value of the goods, in minor units. It becomes a discount. A merchant sends this or `all`."""
 
 
 class ReturnShare(TypedDict):
@@ -3144,7 +3164,10 @@ class RevokeApiKey(TypedDict):
     """Revokes an API key."""
 
     credentials: NotRequired[CredentialAction]
-    """What becomes of sessions and merchant keys. Required if the key could create some."""
+    """
+    What becomes of the sessions, merchant keys and webhook endpoints of the key's tenant. For an `admin` key: of every tenant,
+    and of the API keys since its first, except the caller's. Required if the key could create some. `end` takes three seconds.
+    """
 
 
 class RevokeAuthorization(TypedDict):
@@ -3153,6 +3176,9 @@ class RevokeAuthorization(TypedDict):
 
 class RevokeCredential(TypedDict):
     """Ends a credential."""
+
+    webhook: NotRequired[CredentialAction]
+    """For a merchant key: what becomes of its merchant's webhook endpoint and return address. Required if there is either."""
 
 
 class RevokeDeviceKey(TypedDict):
@@ -3551,6 +3577,8 @@ class SetAutopay(TypedDict):
     """How much of the bill autopay repays."""
     password: NotRequired[str]
     """The payment password, as consent to exactly this request. A protected wallet needs it."""
+    replace: NotRequired[bool]
+    """Resets the time, `part` and `or_card` of the card's autopay where the request has their defaults. Without it, that is refused."""
     units_minor: NotRequired[int]
     """The monthly amount in minor units. Only with `AUTOPAY_PART_FIXED`."""
 
@@ -3610,7 +3638,7 @@ class SetDormancy(TypedDict):
 
 
 class SetEndpoint(TypedDict):
-    """Creates a webhook endpoint, or replaces all its settings."""
+    """Creates or changes a webhook endpoint."""
 
     clear_filter: NotRequired[bool]
     """Deliver postings again, unless `without_postings` is set."""
@@ -3660,6 +3688,7 @@ SetIdentity = TypedDict(
         "is_face_checked": NotRequired[bool],
         "is_name_checked": NotRequired[bool],
         "owner": NotRequired[str],
+        "replace": NotRequired[bool],
     },
 )
 
@@ -3731,7 +3760,12 @@ class SetPassword(TypedDict):
     new_password: NotRequired[str]
     """The new password, 6 to 64 bytes. Empty removes the password."""
     old_password: NotRequired[str]
-    """The current password. Empty if none is set or the caller is an operator."""
+    """The current password. Empty if none is set, and for a `reset`."""
+    reset: NotRequired[bool]
+    """
+    Lets an operator replace or remove a password without `old_password`. That also ends the wallet's sessions, device keys,
+    authorizations, card autopays and plans.
+    """
 
 
 class SetPayee(TypedDict):
@@ -3759,6 +3793,8 @@ class SetRepaymentPlan(TypedDict):
     """Another card of the account that pays, at the fee in force on each day. Empty pays from the balance."""
     password: NotRequired[str]
     """The payment password, as consent to exactly this request. A protected wallet needs it."""
+    replace: NotRequired[bool]
+    """Drops the scheduled dates and the `from_card` of the card's plan that the request omits. Without it, that is refused."""
 
 
 class SetScoreInputs(TypedDict):
@@ -3820,6 +3856,8 @@ class SettleCreditPlan(TypedDict):
 
     card: NotRequired[str]
     """A bound card to pay from. Defaults to the wallet."""
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
     quoted: NotRequired[Money]
     """The quoted price. A higher one is refused. Required if the product charges for repaying a plan early."""
 
@@ -4000,7 +4038,10 @@ class SyncServiceOrder(TypedDict):
     """Marks a service order as paid elsewhere."""
 
     paid_time: NotRequired[str]
-    """When the customer paid. A default or an overdue step after that is withdrawn. The default, and the latest, is now."""
+    """
+    When the customer paid. A default or an overdue step after that is withdrawn. The default, and the latest, is now.
+    Required if the order has defaulted.
+    """
 
 
 class Table(TypedDict):
@@ -4051,6 +4092,8 @@ class TopUp(TypedDict):
 
     amount: Money
     """The amount, at most 50,000.00."""
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
 
 
 class TransactionExchange(TypedDict):
@@ -4217,7 +4260,10 @@ class Unclaimed(TypedDict):
     receiver_account: str
     """The intended receiver: `accounts/acc_…`."""
     retry_time: NotRequired[str]
-    """When the credit is next retried. Absent if the receiver can never be credited; only then can the funds be released."""
+    """
+    When the credit is next retried. Absent if the receiver can never be credited; only then can the funds be released.
+    An envelope's share that is not released within a day goes back to its sender.
+    """
 
 
 class UnclaimedList(TypedDict):
@@ -4243,6 +4289,8 @@ class UnfreezeAccount(TypedDict):
 
     authority: Power
     """The authority whose freeze is lifted."""
+    reference: NotRequired[str]
+    """The freeze to lift. Required while the authority has several."""
 
 
 class UnprotectWallet(TypedDict):
@@ -4818,7 +4866,10 @@ class ConvertCredit(TypedDict):
     amount: NotRequired[Money]
     """How much of the unbilled purchases to convert. Without it, the current bill is converted."""
     charge: NotRequired[str]
-    """With an amount: the purchase's charge, so that its refunds reduce this plan."""
+    """
+    With an amount: the purchase's charge, so that its refunds reduce this plan. Required if the amount is the price of an
+    unbilled charge.
+    """
     instalments: InstalmentTerms
     """The plan."""
     password: NotRequired[str]
@@ -4828,6 +4879,8 @@ class ConvertCredit(TypedDict):
 class CorrectCredit(TypedDict):
     """Lowers a line's debt."""
 
+    all: NotRequired[bool]
+    """Waives all unpaid charges, instead of an `amount`."""
     amount: NotRequired[Money]
     """The amount, if the kind takes one."""
     kind: CreditCorrection
@@ -4881,8 +4934,8 @@ class CreateOffer(TypedDict):
     """The amount."""
     is_within_limits: NotRequired[bool]
     """
-    Count the amount against the sender's limits, like a customer payment. Returning the offer does not restore the
-    limit.
+    Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+    always apply. Returning the offer does not restore the limit.
     """
     receiver_account: str
     """The receiver: `accounts/acc_…`."""
@@ -4907,6 +4960,8 @@ class CreateRepayment(TypedDict):
     for repaying a bound card. Card-funded repayments above the monthly quota incur a fee, which is also debited from
     this card.
     """
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
     payer_account: str
     """The payer: `accounts/acc_…`."""
     portion: NotRequired[Portion]
@@ -5515,12 +5570,25 @@ class Freeze(TypedDict):
 
 
 class FreezeAccount(TypedDict):
-    """Freezes an account for an authority. Freezing again replaces that authority's freeze."""
+    """Freezes an account for an authority. Each risk or judicial freeze stands until it is lifted itself."""
 
     authority: Power
     """The authority that orders the freeze."""
+    reference: NotRequired[str]
+    """The court order or risk case, at most 64 bytes. Defaults to a new one, such as `unnamed-1`."""
     scope: Scope
     """What the freeze blocks."""
+
+
+class FreezeOrder(TypedDict):
+    """A court order or a risk case for which an account is frozen."""
+
+    authority: Authority
+    """The authority that ordered the freeze."""
+    reference: str
+    """The name by which to lift it."""
+    scope: FreezeScope
+    """What it blocks."""
 
 
 class GatewayTraffic(TypedDict):
@@ -5634,7 +5702,7 @@ class GetInstalmentQuoteQuery(TypedDict):
 
 
 class GetPortfolioResponse(TypedDict):
-    """The sums of one page of lines."""
+    """The sums of the lines, or of one page of them."""
 
     data: list[PortfolioRow]
     """One row for each product and currency on this page."""
@@ -5683,6 +5751,8 @@ class ImportLoan(TypedDict):
     """
     bill_day: NotRequired[int]
     """The day of the month on which its periods end. 0 means that of `start_date`. An existing line must have the same."""
+    due_after_days: NotRequired[int]
+    """The days from the end of a period to its due date, by the loan's contract. The loan is refused if its product has another number."""
     instalments: InstalmentTerms
     """All its periods and its price: listed, flat fee, annuity or equal principal."""
     loan_id: str
@@ -6186,14 +6256,18 @@ class Outcome4(TypedDict):
     """Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`."""
 
 
+class Outcome5(TypedDict):
+    """Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money. Final."""
+
+    key_in_use: Rejected
+    """Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money. Final."""
+
+
 class Payroll(TypedDict):
     """Pays many wallets from one account."""
 
     allow_repeats: NotRequired[bool]
-    """
-    Pay a new id although the batch has sent its account the same amount under an id that this call lacks.
-    Also pay rows that look like those of another batch.
-    """
+    """Pay new rows although they look like earlier payments."""
     amount: Money
     """The control total. Must equal the sum of the rows in this request."""
     batch: str
@@ -6202,6 +6276,11 @@ class Payroll(TypedDict):
     """The payer: `accounts/acc_…`."""
     rows: list[PayrollRow]
     """1 to 8,192 rows."""
+    whole_batch: NotRequired[bool]
+    """
+    The call is the batch's current list, and no further part of it. A paid row under a new id is then replayed instead of
+    refused, and the batch never pays more than the largest such `amount`. `paycore payroll` sets it.
+    """
 
 
 class PendingBalance(TypedDict):
@@ -6891,7 +6970,7 @@ class Card(TypedDict):
     funding: NotRequired[str]
     """`credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or was bound below feature level 4."""
     is_others: bool
-    """Whether the card belongs to a third party. Such cards have a lower limit per repayment."""
+    """Whether the card belongs to a third party. Such a card is never debited, and has a lower limit per repayment."""
     is_verified: bool
     """Whether the bank verified the holder's name and a one-time code."""
     label: str
@@ -6939,18 +7018,20 @@ class CreateEnvelope(TypedDict):
     """The total: 1 to 20,000 minor units per share."""
     from_card: NotRequired[str]
     """
-    The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The envelope cannot be claimed
-    until the bank has paid. The unclaimed remainder is refunded to the card.
+    The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The call succeeds
+    once the bank has paid, and gets `PAYMENT_DECLINED` otherwise. The unclaimed remainder is refunded to the card.
     """
     greeting: NotRequired[str]
     """The greeting (祝福语), at most 256 bytes. Statements and events show it as their memo."""
     is_within_limits: NotRequired[bool]
     """
-    Count the amount against the sender's limits, like a customer payment. Card funding always counts. A later refund
-    does not restore the limit.
+    Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+    always apply, and card funding always counts. A later refund does not restore the limit.
     """
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    no_wait: NotRequired[bool]
+    """Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid."""
     receivers: NotRequired[list[DirectedShare]]
     """Directed envelopes only: the receivers and their amounts, which must add up to `amount`."""
     sender_account: str
@@ -7237,8 +7318,16 @@ class Request(TypedDict):
     """The body of `POST /v1/envelopes/{id}:claim`."""
     close_account: NotRequired[CloseAccount | None]
     """The body of `POST /v1/accounts/{id}:close`."""
+    collect_charge: NotRequired[CollectCharge | None]
+    """The body of `POST /v1/charges:collect`."""
+    create_charge: NotRequired[CreateCharge | None]
+    """The body of `POST /v1/charges`."""
     create_envelope: NotRequired[CreateEnvelope | None]
     """The body of `POST /v1/envelopes`."""
+    create_repayment: NotRequired[CreateRepayment | None]
+    """The body of `POST /v1/repayments`."""
+    create_top_up: NotRequired[TopUp | None]
+    """The body of `POST /v1/accounts/{id}/cards/{id}:top-up`. The name is the card's."""
     create_transaction: NotRequired[CreateTransaction | None]
     """The body of `POST /v1/transactions`."""
     freeze_account: NotRequired[FreezeAccount | None]
@@ -7249,17 +7338,24 @@ class Request(TypedDict):
     """The body of `POST /v1/multi-transfers`."""
     name: NotRequired[str]
     """
-    The account, hold, transfer, transaction, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`,
-    `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, or the bare id.
+    The account, hold, transfer, transaction, envelope, offer or charge: `accounts/acc_…`, `holds/hold_…`,
+    `transfers/tr_…`, `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, `charges/chg_…`, or the bare id. A card is
+    `accounts/acc_…/cards/card_…`.
     """
     open_account: NotRequired[OpenAccount | None]
     """The body of `POST /v1/accounts`."""
+    pay: NotRequired[Pay | None]
+    """The body of `POST /v1/accounts/{id}:pay`."""
+    pay_charge: NotRequired[PayCharge | None]
+    """The body of `POST /v1/charges/{id}:pay`."""
     place_hold: NotRequired[PlaceHold | None]
     """The body of `POST /v1/holds`."""
     post_hold: NotRequired[PostHold | None]
     """The body of `POST /v1/holds/{id}:post`."""
     post_transaction: NotRequired[PostTransaction | None]
     """The body of `POST /v1/transactions/{id}:post`."""
+    refund_charge: NotRequired[RefundCharge | None]
+    """The body of `POST /v1/charges/{id}:refund`."""
     return_offer: NotRequired[ReturnOffer | None]
     """The body of `POST /v1/offers/{id}:return`."""
     reverse_transaction: NotRequired[ReverseTransaction | None]
@@ -7536,6 +7632,8 @@ class SecurityStatus(TypedDict):
     """The credit lines whose bills are collected automatically."""
     currency_code: str
     """Its currency."""
+    freeze_orders: NotRequired[list[FreezeOrder]]
+    """The orders behind the risk and judicial freezes. A session does not see them."""
     freezes: list[Freeze]
     """The active freezes."""
     funding_order: list[str]
@@ -7559,7 +7657,7 @@ class Outcome1(TypedDict):
     """The ledger applied the request. Final."""
 
 
-Outcome: TypeAlias = Outcome1 | Outcome2 | Outcome3 | Outcome4
+Outcome: TypeAlias = Outcome1 | Outcome2 | Outcome3 | Outcome4 | Outcome5
 """The result of one request."""
 
 

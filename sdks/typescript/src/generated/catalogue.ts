@@ -33,14 +33,15 @@ export const REJECTIONS: ReadonlySet<string> = new Set([
   "SANDBOX_GATE_NOT_MET", "SCHEDULE_CONFLICT", "SCORE_CARD_NEEDED", "SCORE_EXISTS", "SCORE_FACE_NEEDED",
   "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED", "SERVICE_BREAKER_OPEN", "SERVICE_EXISTS",
   "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE", "SERVICE_STAGE_CONFLICT", "SERVICE_UNAVAILABLE",
-  "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "SIGNATURE_EXPIRED", "SIGNATURE_INVALID", "TABLE_CHANGED", "TABLE_TOO_SOON",
-  "TERMS_NOT_AGREED", "TOO_MANY_APPEALS", "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_BILLERS",
-  "TOO_MANY_BILL_LINKS", "TOO_MANY_CARDS", "TOO_MANY_DEVICE_KEYS", "TOO_MANY_DISPUTES", "TOO_MANY_HOLDS",
-  "TOO_MANY_LOOKUPS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_OPEN_BILLS", "TOO_MANY_PENDING", "TOO_MANY_PLANS",
-  "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED",
-  "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND",
-  "TRANSACTION_TIMED_OUT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY",
-  "UNVERIFIED_CARDS", "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED",
+  "SEVERAL_FREEZES", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "SIGNATURE_EXPIRED", "SIGNATURE_INVALID",
+  "TABLE_CHANGED", "TABLE_TOO_SOON", "TERMS_NOT_AGREED", "TOO_MANY_APPEALS", "TOO_MANY_ASSETS",
+  "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_BILLERS", "TOO_MANY_BILL_LINKS", "TOO_MANY_CARDS", "TOO_MANY_CORRECTIONS",
+  "TOO_MANY_DEVICE_KEYS", "TOO_MANY_DISPUTES", "TOO_MANY_FREEZES", "TOO_MANY_HOLDS", "TOO_MANY_LOOKUPS",
+  "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_OPEN_BILLS", "TOO_MANY_PENDING", "TOO_MANY_PLANS", "TOO_MANY_REFUNDS",
+  "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED", "TOTAL_MISMATCH",
+  "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND", "TRANSACTION_TIMED_OUT",
+  "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY", "UNVERIFIED_CARDS",
+  "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED",
   "WALLET_NOT_PROTECTED",
 ]);
 
@@ -249,7 +250,7 @@ export const ErrorCode = {
   EXPOSURE_CAP_EXCEEDED: "EXPOSURE_CAP_EXCEEDED",
   /** Upgrade the gateway, or use one that is upgraded. Then retry with the same idempotency key. A raise of the feature level gets this code until every gateway is upgraded. */
   GATEWAY_TOO_OLD: "GATEWAY_TOO_OLD",
-  /** Wait until the gray release has enough users, and 15% of them have paid for an order. */
+  /** Wait until the gray release has enough users, and 15% of them have an order that is done. */
   GRAY_GATE_NOT_MET: "GRAY_GATE_NOT_MET",
   /** Send the id of a guardian's consent, with a new idempotency key. */
   GUARDIAN_CONSENT_NEEDED: "GUARDIAN_CONSENT_NEEDED",
@@ -349,7 +350,7 @@ export const ErrorCode = {
   NOT_CANCELLABLE: "NOT_CANCELLABLE",
   /** Operators: add the missing section to the cluster's topology, then restart the nodes and gateways. */
   NOT_CONFIGURED: "NOT_CONFIGURED",
-  /** Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed. */
+  /** Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed, and none from before the line's last 32 refunded purchases. The lender can still give a credit. */
   NOT_DISPUTABLE: "NOT_DISPUTABLE",
   /** Read the account to see its freezes, and specify one of those. */
   NOT_FROZEN: "NOT_FROZEN",
@@ -403,7 +404,7 @@ export const ErrorCode = {
   PASSWORD_NOT_SET: "PASSWORD_NOT_SET",
   /** Ask the customer to re-enter the payment password, and send it with a new idempotency key. Five wrong attempts in a row lock the password for three hours. */
   PASSWORD_WRONG: "PASSWORD_WRONG",
-  /** Pay from the wallet, or draw the amount first. A shop needs an account with none of these, or one with buckets. */
+  /** Pay from the wallet, or draw the amount first. A shop needs an account with none of these and the metadata `merchant=true`, or one with buckets. */
   PAYEE_NOT_MERCHANT: "PAYEE_NOT_MERCHANT",
   /** Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore. */
   PAYMENT_DECLINED: "PAYMENT_DECLINED",
@@ -513,6 +514,8 @@ export const ErrorCode = {
   SERVICE_STAGE_CONFLICT: "SERVICE_STAGE_CONFLICT",
   /** Order when the service is in the sandbox, gray or live stage, with a new idempotency key. */
   SERVICE_UNAVAILABLE: "SERVICE_UNAVAILABLE",
+  /** Send the `reference` of the freeze to lift, with a new idempotency key. `paycore wallet security` lists them. */
+  SEVERAL_FREEZES: "SEVERAL_FREEZES",
   /** Share no more than what remains under the charge's profit-sharing cap. */
   SHARE_CAP_EXCEEDED: "SHARE_CAP_EXCEEDED",
   /** Pay the receivers with transfers from the merchant's account. The charge is already settled. */
@@ -543,12 +546,16 @@ export const ErrorCode = {
   TOO_MANY_BILLERS: "TOO_MANY_BILLERS",
   /** Remove one, then use a new idempotency key. */
   TOO_MANY_BILL_LINKS: "TOO_MANY_BILL_LINKS",
-  /** Unbind a card first. An account can have at most 16 cards. */
+  /** Unbind a card first. An account can have at most 16 cards, and remembers at most 64 as another person's. */
   TOO_MANY_CARDS: "TOO_MANY_CARDS",
+  /** Wait until `until`, then use a new idempotency key. */
+  TOO_MANY_CORRECTIONS: "TOO_MANY_CORRECTIONS",
   /** Remove one, then use a new idempotency key. */
   TOO_MANY_DEVICE_KEYS: "TOO_MANY_DEVICE_KEYS",
   /** Wait until the lender decides one, then use a new idempotency key. */
   TOO_MANY_DISPUTES: "TOO_MANY_DISPUTES",
+  /** Lift one, or send the `reference` of one to change its scope. Use a new idempotency key. */
+  TOO_MANY_FREEZES: "TOO_MANY_FREEZES",
   /** Post or void some of the account's holds, then retry with a new idempotency key. */
   TOO_MANY_HOLDS: "TOO_MANY_HOLDS",
   /** Pay by account id or code, or wait for the next business day. */

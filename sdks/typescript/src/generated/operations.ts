@@ -132,7 +132,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/charges:collect", safety: "keyed", body }, options);
   }
 
-  /** Starts an extra collection attempt for the merchant. */
+  /** Makes an extra collection attempt for the merchant. */
   collectServiceOrder(id: string, body: Input<Schemas["CollectServiceOrder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/service-orders/{id}:collect", safety: "keyed", ids: [id], body }, options);
   }
@@ -547,7 +547,7 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/pending", safety: "read", ids: [id], query }, options);
   }
 
-  /** Sums a page of the tenant's credit lines by product. */
+  /** Sums all of the tenant's credit lines by product. */
   getPortfolio(query: Input<Schemas["GetPortfolioQuery"]> = {}, options?: Options): Promise<Schemas["GetPortfolioResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/credit-portfolio", safety: "read", query }, options);
   }
@@ -1027,7 +1027,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/service-orders/{id}:pay", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Pays a merchant with credit. */
+  /** Pays a merchant with credit: its charge, or an account that has buckets or the metadata `merchant` = `true`. */
   payWithCredit(id: string, creditLine: string, body: Input<Schemas["PayWithCredit"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:pay", safety: "keyed", ids: [id, creditLine], body }, options);
   }
@@ -1172,7 +1172,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/services/{id}:review", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Revokes an API key. */
+  /** Revokes an API key, also one of the key file. */
   revokeApiKey(id: string, body: Input<Schemas["RevokeApiKey"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/api-keys/{id}:revoke", safety: "keyed", ids: [id], body }, options);
   }
@@ -1312,12 +1312,12 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:plan", safety: "keyed", ids: [id, card], body }, options);
   }
 
-  /** Supplies social and asset inputs. */
+  /** Supplies social and asset inputs, and keeps those that it omits. */
   setScoreInputs(id: string, body: Input<Schemas["SetScoreInputs"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/score:setInputs", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Creates or replaces the tenant's webhook endpoint. */
+  /** Creates or changes the tenant's webhook endpoint, and keeps the settings that the request omits. */
   setTenantEndpoint(body: Input<Schemas["SetTenantEndpoint"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/endpoint:set", safety: "keyed", body }, options);
   }

@@ -559,7 +559,7 @@ export interface Schemas {
   BindCard: {
     /** The issuing bank's name in the cluster configuration. */
     bank: string;
-    /** Whether the card belongs to a third party. Such cards have a lower limit per repayment. */
+    /** Whether the card belongs to a third party. Such a card is never debited, and has a lower limit per repayment. */
     is_others?: boolean;
     /** The customer's label for the card, at most 64 bytes. */
     label?: string;
@@ -667,7 +667,7 @@ export interface Schemas {
     fingerprint?: string;
     /** `credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or was bound below feature level 4. */
     funding?: string;
-    /** Whether the card belongs to a third party. Such cards have a lower limit per repayment. */
+    /** Whether the card belongs to a third party. Such a card is never debited, and has a lower limit per repayment. */
     is_others: boolean;
     /** Whether the bank verified the holder's name and a one-time code. */
     is_verified: boolean;
@@ -1097,7 +1097,10 @@ export interface Schemas {
     payment_code: string;
   };
   /** Starts a collection attempt. */
-  CollectServiceOrder: Record<string, never>;
+  CollectServiceOrder: {
+    /** Answer as soon as the attempt starts. Success then does not mean that the order is paid. */
+    no_wait?: boolean;
+  };
   /** Completes a service order. */
   CompleteServiceOrder: {
     /** The discounts. */
@@ -1136,7 +1139,10 @@ export interface Schemas {
   ConvertCredit: {
     /** How much of the unbilled purchases to convert. Without it, the current bill is converted. */
     amount?: Schemas["Money"];
-    /** With an amount: the purchase's charge, so that its refunds reduce this plan. */
+    /**
+     * With an amount: the purchase's charge, so that its refunds reduce this plan. Required if the amount is the price of an
+     *   unbilled charge.
+     */
     charge?: string;
     /** The plan. */
     instalments: Schemas["InstalmentTerms"];
@@ -1145,6 +1151,8 @@ export interface Schemas {
   };
   /** Lowers a line's debt. */
   CorrectCredit: {
+    /** Waives all unpaid charges, instead of an `amount`. */
+    all?: boolean;
     /** The amount, if the kind takes one. */
     amount?: Schemas["Money"];
     /** What is given up. */
@@ -1264,21 +1272,23 @@ export interface Schemas {
     /** The total: 1 to 20,000 minor units per share. */
     amount: Schemas["Money"];
     /**
-     * The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The envelope cannot be claimed
-     *   until the bank has paid. The unclaimed remainder is refunded to the card.
+     * The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The call succeeds
+     *   once the bank has paid, and gets `PAYMENT_DECLINED` otherwise. The unclaimed remainder is refunded to the card.
      */
     from_card?: string;
     /** The greeting (祝福语), at most 256 bytes. Statements and events show it as their memo. */
     greeting?: string;
     /**
-     * Count the amount against the sender's limits, like a customer payment. Card funding always counts. A later refund
-     *   does not restore the limit.
+     * Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+     *   always apply, and card funding always counts. A later refund does not restore the limit.
      */
     is_within_limits?: boolean;
     /** Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them. */
     metadata?: {
       [key: string]: string;
     };
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
     /** Directed envelopes only: the receivers and their amounts, which must add up to `amount`. */
     receivers?: Schemas["DirectedShare"][];
     /** The sender: `accounts/acc_…`. The unclaimed remainder is refunded to this account. */
@@ -1305,8 +1315,8 @@ export interface Schemas {
     /** The amount. */
     amount: Schemas["Money"];
     /**
-     * Count the amount against the sender's limits, like a customer payment. Returning the offer does not restore the
-     *   limit.
+     * Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+     *   always apply. Returning the offer does not restore the limit.
      */
     is_within_limits?: boolean;
     /** The receiver: `accounts/acc_…`. */
@@ -1335,6 +1345,8 @@ export interface Schemas {
      *   this card.
      */
     from_card?: string;
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
     /** The payer: `accounts/acc_…`. */
     payer_account: string;
     /**
@@ -1460,11 +1472,11 @@ export interface Schemas {
     name: string;
   };
   /**
-   * What the revocation of an API key does to sessions and merchant keys.
+   * What the revocation of a key does to what that key may have created or read.
    *
    *   - `unspecified`: Not set.
-   *   - `keep`: They stay valid, as for a routine rotation.
-   *   - `end`: The key has leaked. All that its tenant has are ended, or every tenant's for an `admin` key. It takes three seconds.
+   *   - `keep`: It stays valid, as for a routine rotation.
+   *   - `end`: The key has leaked, so all of it ends. A webhook endpoint stops, and gets new keys.
    */
   CredentialAction: "unspecified" | "keep" | "end";
   /**
@@ -2349,8 +2361,8 @@ export interface Schemas {
      */
     sealing_keys: string[];
     /**
-     * Standard Webhooks secrets, `whsec_…`, newest first. For 24 hours after a rotation there are two, and both
-     *   sign.
+     * Standard Webhooks secrets, `whsec_…`. After a rotation the previous one is left out, although it also signs for 24 hours.
+     *   There are several only while the cluster's own secret is rotated.
      */
     signing_secrets: string[];
   };
@@ -2588,12 +2600,23 @@ export interface Schemas {
     /** What a freeze blocks. */
     scope: Schemas["FreezeScope"];
   };
-  /** Freezes an account for an authority. Freezing again replaces that authority's freeze. */
+  /** Freezes an account for an authority. Each risk or judicial freeze stands until it is lifted itself. */
   FreezeAccount: {
     /** The authority that orders the freeze. */
     authority: Schemas["Power"];
+    /** The court order or risk case, at most 64 bytes. Defaults to a new one, such as `unnamed-1`. */
+    reference?: string;
     /** What the freeze blocks. */
     scope: Schemas["Scope"];
+  };
+  /** A court order or a risk case for which an account is frozen. */
+  FreezeOrder: {
+    /** The authority that ordered the freeze. */
+    authority: Schemas["Authority"];
+    /** The name by which to lift it. */
+    reference: string;
+    /** What it blocks. */
+    scope: Schemas["FreezeScope"];
   };
   /**
    * What a freeze blocks.
@@ -2764,7 +2787,7 @@ export interface Schemas {
     /** Start with the oldest result instead of the newest. */
     oldest_first?: boolean;
   };
-  /** The sums of one page of lines. */
+  /** The sums of the lines, or of one page of them. */
   GetPortfolioResponse: {
     /** One row for each product and currency on this page. */
     data: Schemas["PortfolioRow"][];
@@ -2792,7 +2815,10 @@ export interface Schemas {
     from?: string;
     /** The business day at whose end the balances stand. Defaults to today, which means now. */
     to?: string;
-    /** A metadata key. The accounts that have it get one line for each of its values. */
+    /**
+     * A metadata key. The accounts that have it get one line for each of its values. In a closed period, their
+     *   values at its closing count.
+     */
     group_by?: string;
     /**
      * If the archive cannot be read, leave out the postings before the first day instead of failing with
@@ -2879,6 +2905,8 @@ export interface Schemas {
     arrears_minor?: bigint;
     /** The day of the month on which its periods end. 0 means that of `start_date`. An existing line must have the same. */
     bill_day?: bigint;
+    /** The days from the end of a period to its due date, by the loan's contract. The loan is refused if its product has another number. */
+    due_after_days?: bigint;
     /** All its periods and its price: listed, flat fee, annuity or equal principal. */
     instalments: Schemas["InstalmentTerms"];
     /** The loan's id in the lender's books, 1 to 64 bytes. ASCII case and the leading zeros of a number do not count. */
@@ -4042,6 +4070,9 @@ export interface Schemas {
   } | {
     /** Some legs of a multi-leg transfer are paid. Final. The metadata has `paid_legs` and `returned_legs`. */
     partly_paid: Schemas["Rejected"];
+  } | {
+    /** Another request has the key (`KEY_REUSED`) or may have had it (`KEY_TOO_OLD`), and may have moved money. Final. */
+    key_in_use: Schemas["Rejected"];
   };
   /** The outcomes of a batch. */
   Outcomes: {
@@ -4081,8 +4112,7 @@ export interface Schemas {
     amount: Schemas["Money"];
     /**
      * The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The card is debited first, and the
-     *   response names a repayment that tracks the result. If the payee can no longer be paid by then, the money stays in
-     *   the payer's account.
+     *   response names that debit's repayment. If the payee cannot be paid by then, the money returns to the card.
      */
     from_card?: string;
     /**
@@ -4095,6 +4125,8 @@ export interface Schemas {
      *   by its QR code.
      */
     memo?: string;
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
     /**
      * The payee: `accounts/acc_…` or `charges/chg_…`. The prefix `paycore:` marks a scanned QR code. An account's code is
      *   static, and paying it creates a charge. A charge's code is dynamic and made for one payment. QR code payments have
@@ -4116,6 +4148,8 @@ export interface Schemas {
   PayOffCredit: {
     /** A bound card to pay from. Defaults to the wallet. */
     card?: string;
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
     /** The quoted price. A higher one is refused. Required if the product charges for repaying a plan early. */
     quoted?: Schemas["Money"];
   };
@@ -4128,6 +4162,8 @@ export interface Schemas {
   };
   /** Pays a service order. */
   PayServiceOrder: {
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
     /** The payment password, if the customer has one. */
     password?: string;
     /** `wallet`, `credit`, or one of the customer's cards: `card_…`. Default: `wallet`. */
@@ -4166,10 +4202,7 @@ export interface Schemas {
   };
   /** Pays many wallets from one account. */
   Payroll: {
-    /**
-     * Pay a new id although the batch has sent its account the same amount under an id that this call lacks.
-     *   Also pay rows that look like those of another batch.
-     */
+    /** Pay new rows although they look like earlier payments. */
     allow_repeats?: boolean;
     /** The control total. Must equal the sum of the rows in this request. */
     amount: Schemas["Money"];
@@ -4179,6 +4212,11 @@ export interface Schemas {
     payer_account: string;
     /** 1 to 8,192 rows. */
     rows: Schemas["PayrollRow"][];
+    /**
+     * The call is the batch's current list, and no further part of it. A paid row under a new id is then replayed instead of
+     *   refused, and the batch never pays more than the largest such `amount`. `paycore payroll` sets it.
+     */
+    whole_batch?: boolean;
   };
   /** One transfer of a payroll. */
   PayrollRow: {
@@ -4447,6 +4485,10 @@ export interface Schemas {
     card?: string;
     /** Keep the plan's end and lower its payment, instead of shortening it. */
     lower_payment?: boolean;
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
+    /** The quoted price. A higher one is refused. Required if the product charges for repaying early. */
+    quoted?: Schemas["Money"];
   };
   /** How long the calls of one priority took, and how much of it was shed under overload. */
   PriorityTraffic: {
@@ -4625,7 +4667,9 @@ export interface Schemas {
   };
   /** Refunds a purchase out of the account that it paid, within 365 days. */
   RefundCreditPurchase: {
-    /** The amount. Defaults to all that was not refunded. */
+    /** Refunds all that was not refunded, instead of an `amount`. */
+    all?: boolean;
+    /** The amount. Required without `all`. */
     amount?: Schemas["Money"];
     /** The transfer that paid it, `transfers/tr_…`, or its activity. A purchase from before feature level 3 may need the activity. */
     transfer: string;
@@ -4663,6 +4707,8 @@ export interface Schemas {
     card?: string;
     /** Pay the debt with the highest rate first, instead of the oldest bill. */
     dearest_first?: boolean;
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
   };
   /** A credit card repayment, withdrawal, top-up or card payment. */
   Repayment: {
@@ -4771,8 +4817,10 @@ export interface Schemas {
   RepaymentState: "unspecified" | "unpaid" | "under_way" | "done" | "refunded";
   /** Redelivers events. */
   ReplayEvents: {
-    /** Redeliver the events after this one, `evt_…`. Default: all events. */
+    /** Redeliver the events after this one, `evt_…`. Required unless `all` is set. */
     after?: string;
+    /** Start at the account's first event, unless `after` is set. */
+    all?: boolean;
   };
   /** Redelivers the tenant's events. */
   ReplayTenantEvents: {
@@ -4790,8 +4838,16 @@ export interface Schemas {
     claim_envelope?: Schemas["ClaimEnvelope"] | null;
     /** The body of `POST /v1/accounts/{id}:close`. */
     close_account?: Schemas["CloseAccount"] | null;
+    /** The body of `POST /v1/charges:collect`. */
+    collect_charge?: Schemas["CollectCharge"] | null;
+    /** The body of `POST /v1/charges`. */
+    create_charge?: Schemas["CreateCharge"] | null;
     /** The body of `POST /v1/envelopes`. */
     create_envelope?: Schemas["CreateEnvelope"] | null;
+    /** The body of `POST /v1/repayments`. */
+    create_repayment?: Schemas["CreateRepayment"] | null;
+    /** The body of `POST /v1/accounts/{id}/cards/{id}:top-up`. The name is the card's. */
+    create_top_up?: Schemas["TopUp"] | null;
     /** The body of `POST /v1/transactions`. */
     create_transaction?: Schemas["CreateTransaction"] | null;
     /** The body of `POST /v1/accounts/{id}:freeze`. */
@@ -4801,18 +4857,25 @@ export interface Schemas {
     /** The body of `POST /v1/multi-transfers`. */
     multi_transfer?: Schemas["MultiTransfer"] | null;
     /**
-     * The account, hold, transfer, transaction, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`,
-     *   `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, or the bare id.
+     * The account, hold, transfer, transaction, envelope, offer or charge: `accounts/acc_…`, `holds/hold_…`,
+     *   `transfers/tr_…`, `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, `charges/chg_…`, or the bare id. A card is
+     *   `accounts/acc_…/cards/card_…`.
      */
     name?: string;
     /** The body of `POST /v1/accounts`. */
     open_account?: Schemas["OpenAccount"] | null;
+    /** The body of `POST /v1/accounts/{id}:pay`. */
+    pay?: Schemas["Pay"] | null;
+    /** The body of `POST /v1/charges/{id}:pay`. */
+    pay_charge?: Schemas["PayCharge"] | null;
     /** The body of `POST /v1/holds`. */
     place_hold?: Schemas["PlaceHold"] | null;
     /** The body of `POST /v1/holds/{id}:post`. */
     post_hold?: Schemas["PostHold"] | null;
     /** The body of `POST /v1/transactions/{id}:post`. */
     post_transaction?: Schemas["PostTransaction"] | null;
+    /** The body of `POST /v1/charges/{id}:refund`. */
+    refund_charge?: Schemas["RefundCharge"] | null;
     /** The body of `POST /v1/offers/{id}:return`. */
     return_offer?: Schemas["ReturnOffer"] | null;
     /** The body of `POST /v1/transactions/{id}:reverse`. The name may also be a transfer's. */
@@ -4880,7 +4943,9 @@ export interface Schemas {
   ReturnOffer: Record<string, never>;
   /** Returns goods of a pay-later order. */
   ReturnServiceOrder: {
-    /** The value of the goods, in minor units. It becomes a discount. Default: the whole total. */
+    /** Returns goods for the whole total, instead of an `amount_minor`. */
+    all?: boolean;
+    /** The value of the goods, in minor units. It becomes a discount. A merchant sends this or `all`. */
     amount_minor?: bigint;
   };
   /** Returns a profit share. */
@@ -4927,13 +4992,19 @@ export interface Schemas {
   };
   /** Revokes an API key. */
   RevokeApiKey: {
-    /** What becomes of sessions and merchant keys. Required if the key could create some. */
+    /**
+     * What becomes of the sessions, merchant keys and webhook endpoints of the key's tenant. For an `admin` key: of every tenant,
+     *   and of the API keys since its first, except the caller's. Required if the key could create some. `end` takes three seconds.
+     */
     credentials?: Schemas["CredentialAction"];
   };
   /** Ends an authorization. */
   RevokeAuthorization: Record<string, never>;
   /** Ends a credential. */
-  RevokeCredential: Record<string, never>;
+  RevokeCredential: {
+    /** For a merchant key: what becomes of its merchant's webhook endpoint and return address. Required if there is either. */
+    webhook?: Schemas["CredentialAction"];
+  };
   /** Removes a device key. */
   RevokeDeviceKey: Record<string, never>;
   /** A decision of the risk engine. */
@@ -5197,6 +5268,8 @@ export interface Schemas {
     credit_autopays: Schemas["CreditAutopayStatus"][];
     /** Its currency. */
     currency_code: string;
+    /** The orders behind the risk and judicial freezes. A session does not see them. */
+    freeze_orders?: Schemas["FreezeOrder"][];
     /** The active freezes. */
     freezes: Schemas["Freeze"][];
     /** The sources from which those services collect, as in `FundingOrder`. */
@@ -5484,6 +5557,8 @@ export interface Schemas {
     part?: Schemas["Part"];
     /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
+    /** Resets the time, `part` and `or_card` of the card's autopay where the request has their defaults. Without it, that is refused. */
+    replace?: boolean;
     /** The monthly amount in minor units. Only with `AUTOPAY_PART_FIXED`. */
     units_minor?: bigint;
   };
@@ -5529,7 +5604,7 @@ export interface Schemas {
     /** Stops the timer instead. */
     is_off?: boolean;
   };
-  /** Creates a webhook endpoint, or replaces all its settings. */
+  /** Creates or changes a webhook endpoint. */
   SetEndpoint: {
     /** Deliver postings again, unless `without_postings` is set. */
     clear_filter?: boolean;
@@ -5585,6 +5660,8 @@ export interface Schemas {
      *   Empty means the owner that was recorded when the account was opened, if any.
      */
     owner?: string;
+    /** Removes the checks that the customer has passed and the request omits. Without it, that is refused. */
+    replace?: boolean;
   };
   /** Sets a customer's level. */
   SetLevel: {
@@ -5639,8 +5716,13 @@ export interface Schemas {
   SetPassword: {
     /** The new password, 6 to 64 bytes. Empty removes the password. */
     new_password?: string;
-    /** The current password. Empty if none is set or the caller is an operator. */
+    /** The current password. Empty if none is set, and for a `reset`. */
     old_password?: string;
+    /**
+     * Lets an operator replace or remove a password without `old_password`. That also ends the wallet's sessions, device keys,
+     *   authorizations, card autopays and plans.
+     */
+    reset?: boolean;
   };
   /** Changes a payee. A field that is left out stays as it is, and an empty one is cleared. */
   SetPayee: {
@@ -5662,6 +5744,8 @@ export interface Schemas {
     from_card?: string;
     /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
+    /** Drops the scheduled dates and the `from_card` of the card's plan that the request omits. Without it, that is refused. */
+    replace?: boolean;
   };
   /** Supplies inputs. */
   SetScoreInputs: {
@@ -5711,6 +5795,8 @@ export interface Schemas {
   SettleCreditPlan: {
     /** A bound card to pay from. Defaults to the wallet. */
     card?: string;
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
     /** The quoted price. A higher one is refused. Required if the product charges for repaying a plan early. */
     quoted?: Schemas["Money"];
   };
@@ -5907,7 +5993,10 @@ export interface Schemas {
   };
   /** Marks a service order as paid elsewhere. */
   SyncServiceOrder: {
-    /** When the customer paid. A default or an overdue step after that is withdrawn. The default, and the latest, is now. */
+    /**
+     * When the customer paid. A default or an overdue step after that is withdrawn. The default, and the latest, is now.
+     *   Required if the order has defaulted.
+     */
     paid_time?: string;
   };
   /** A versioned configuration table, such as fees or limits. */
@@ -5976,6 +6065,8 @@ export interface Schemas {
   TopUp: {
     /** The amount, at most 50,000.00. */
     amount: Schemas["Money"];
+    /** Answer as soon as the bank is asked to debit the card. Success then does not mean that it has paid. */
+    no_wait?: boolean;
   };
   /** A transaction and what became of it. */
   Transaction: {
@@ -6190,7 +6281,10 @@ export interface Schemas {
     name: string;
     /** The intended receiver: `accounts/acc_…`. */
     receiver_account: string;
-    /** When the credit is next retried. Absent if the receiver can never be credited; only then can the funds be released. */
+    /**
+     * When the credit is next retried. Absent if the receiver can never be credited; only then can the funds be released.
+     *   An envelope's share that is not released within a day goes back to its sender.
+     */
     retry_time?: string;
   };
   /** A page of unclaimed funds. */
@@ -6211,6 +6305,8 @@ export interface Schemas {
   UnfreezeAccount: {
     /** The authority whose freeze is lifted. */
     authority: Schemas["Power"];
+    /** The freeze to lift. Required while the authority has several. */
+    reference?: string;
   };
   /** Switches protection off. */
   UnprotectWallet: {
