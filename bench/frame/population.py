@@ -63,8 +63,8 @@ async def prepare(port: int, steps: tuple[Step, ...], turns: list[Turn]) -> None
     await each(port, turns, take)
 
 
-def openings(count: int) -> Iterable[Request]:
-    return ({"open_account": keyed(currency_code="CNY", opening_balance=RICH)} for _ in range(count))
+def openings(count: int, **fields: object) -> Iterable[Request]:
+    return ({"open_account": keyed(currency_code="CNY", opening_balance=RICH, **fields)} for _ in range(count))
 
 
 async def enrol(connection: Http, customer: Customer) -> None:
@@ -81,7 +81,8 @@ async def enrol(connection: Http, customer: Customer) -> None:
 async def young(port: int, folder: Path, customers: int) -> World:
     """Opens what the calls need."""
     with closing(Http(port)) as connection:
-        busy, with_password, *shops = await submit(connection, openings(2 + SHOPS))
+        busy, with_password = await submit(connection, openings(2))
+        shops = await submit(connection, openings(SHOPS, metadata={"merchant": "true"}))
         wallets = await submit(connection, openings(customers))
         world = World(folder, [Customer(wallet, f"+999{number:09}") for number, wallet in enumerate(wallets)], shops, busy, with_password)
         await each(port, world.customers, enrol)
