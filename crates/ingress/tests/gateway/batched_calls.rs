@@ -154,7 +154,7 @@ async fn paid_once(
     let replay = posted(&in_batch(cluster, vec![item(request)]).await[0]);
     assert_eq!(replay, posted(&in_frame(cluster, vec![item(request)]).await[0]));
     assert_eq!((json!(replay.transfer), replay.replayed), (single["transfer"].clone(), true));
-    assert_eq!(json!(replay.resource), single["resource"], "{operation}");
+    assert_eq!(replay.resource, single["resource"].as_str().unwrap_or_default(), "{operation}");
     replay.resource
 }
 
