@@ -47,7 +47,9 @@ fn a_returned_capture_is_not_read_as_posted() {
     assert!(cluster.run(&format!("hold post {hold}")).2.contains("RETURNED"));
 
     let shown = cluster.json(&format!("hold show {hold}"));
-    assert_eq!(json!([shown["state"], shown["posted"]["amount"]]), json!(["voided", 0]));
+    assert_eq!(json!([shown["state"], shown["posted"]["amount"]]), json!(["active", 0]));
+    assert_eq!(cluster.json(&format!("account show {payer}"))["held"]["amount"], 3_000);
+    cluster.json(&format!("hold void {hold}"));
     assert!(cluster.run("list holds --state voided -o json").1.contains(&hold));
     let events = cluster.run(&format!("event list {payer}")).1;
     assert!(events.contains("hold.released") && !events.contains("hold.posted"), "{events}");

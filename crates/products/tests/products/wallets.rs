@@ -216,6 +216,8 @@ fn a_returned_post_of_a_hold_does_not_count() {
             })
             .unwrap();
         scene.command(Command::Post { hold, amount: None, release_rest: false }).unwrap_err();
+        // Money that is held again counts until its hold ends.
+        scene.pass(1_000);
         assert_eq!(scene.used(Count::Out), used, "level {level}");
     }
 }
