@@ -2,10 +2,14 @@
 
 use super::saved::{gb18030, workbook};
 use super::{IMPORT, MAP, Workspace};
+use crate::support::Cluster;
 
 #[test]
 fn a_corrected_or_sorted_file_pays_no_row_twice() {
-    let home = Workspace::alone();
+    let cluster =
+        Cluster::builder().shards(2).config("[test_clock]\nstart = '2027-01-15'\n").start();
+    cluster.introduced();
+    let home = Workspace::of(cluster);
     home.write("first.csv", "from,to,amount\ntill,ann,5.00\ntill,bo,7.00\ntill,cy,2O\n");
     home.fails("import first.csv --map map.toml --on-error continue", 2, &["row 4"]);
     let corrected = "from,to,amount\r\ntill,cy,20\r\ntill,bo,7\r\ntill,ann,5\r\n";
@@ -24,6 +28,7 @@ fn a_corrected_or_sorted_file_pays_no_row_twice() {
     assert_eq!(home.import("--pay-again may"), [4_400, 0]);
 
     check_calls_to_nodes(&home);
+    super::payroll::check_an_old_batch_without_a_journal(&home);
 }
 
 /// 6,000 rows cost at most 0.05 calls each. Other tests must not use the cluster meanwhile.

@@ -58,6 +58,20 @@ fn a_row_that_was_paid_without_a_journal_keeps_its_key() {
     }
 }
 
+/// One known id shows when the batch was paid. It needs a test clock.
+pub(super) fn check_an_old_batch_without_a_journal(home: &Workspace) {
+    home.open_accounts();
+    for (id, payment) in [("ann", "acc_a 30"), ("bo", "acc_b 20")] {
+        let words = format!("transfer acc_firm {payment} --currency CNY --idempotency-key");
+        let paid = home.0.command(&words).arg(format!("payroll march {id}")).output().unwrap();
+        assert!(paid.status.success());
+    }
+    home.json("clock advance 30d");
+    let words = payroll(home, "ann,acc_a,30\nbob,acc_b,20", 50);
+    home.fails(&words, 64, &["row 3", "another transfer paid ¥20.00"]);
+    home.json(&words.replace("march", "april"));
+}
+
 #[test]
 fn runs_at_the_same_time_pay_a_batch_once() {
     let home = Workspace::start();
