@@ -1057,13 +1057,6 @@ generate::rejections! {
             /// When the earlier correction is 24 hours old.
             until: Time,
         },
-        #[code("TOO_MANY_CORRECTIONS", 733, PRECONDITION)]
-        #[error("the line has had 16 waivers or credits in the last day, and could not recognise the repeat of another")]
-        #[action("Wait until `until`, then use a new idempotency key.")]
-        TooManyCorrections {
-            /// When the oldest of them is 24 hours old.
-            until: Time,
-        },
         #[code("DISPUTE_OPEN", 770, PRECONDITION)]
         #[error("the line has an open dispute, whose outcome changes what there is to forgive")]
         #[action("Uphold or reject the line's disputes, then use a new idempotency key.")]
@@ -1103,6 +1096,13 @@ generate::rejections! {
         #[error("the account already has 32 freezes by this authority")]
         #[action("Lift one, or send the `reference` of one to change its scope. Use a new idempotency key.")]
         TooManyFreezes,
+        #[code("TOO_MANY_CORRECTIONS", 733, PRECONDITION)]
+        #[error("the line has had 16 waivers or credits in the last day, and could not recognise the repeat of another")]
+        #[action("Wait until `until`, then use a new idempotency key.")]
+        TooManyCorrections {
+            /// When the oldest of them is 24 hours old.
+            until: Time,
+        },
     }
 }
 

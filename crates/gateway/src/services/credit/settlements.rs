@@ -64,7 +64,7 @@ impl Api {
             Some(quoted) if quoted < price => {
                 status::rejection(&Rejection::QuoteExpired { quoted, price }, false)
             }
-            None if price > amount.minor() && line.charges_for_settling(Some(plan)) => unquoted(),
+            None if line.charges_for_settling(Some(plan)) => unquoted(),
             Some(_) | None => return Ok(()),
         };
         if self.is_answered(grant, &request, deadline).await? { Ok(()) } else { Err(why) }

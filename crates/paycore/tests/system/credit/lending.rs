@@ -162,7 +162,7 @@ fn a_decision_names_one_of_several_applications(scene: &Scene) {
     let decide = "credit decide applicant --limit 800 --decision d-3";
     scene.fails(decide, "add --product");
     scene.json(&format!("{decide} --product cash-loan"));
-    let lines = scene.json("credit lines --account applicant");
+    let lines = scene.json("credit list --account applicant");
     assert_eq!(lines["data"][0]["product"], "cash-loan");
     assert_eq!(lines["data"].as_array().unwrap().len(), 1);
 }

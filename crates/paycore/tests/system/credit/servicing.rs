@@ -78,7 +78,6 @@ fn a_purchase_on_another_shard_is_refunded_billed_disputed_and_paid_off() {
     let price = &read(&format!("{line}/quote?operation=pay_off"))["price"];
     assert_eq!(price["amount"], scene.line("owed"));
     assert_eq!(send(&format!("{line}:pay-off"), "p-1", json!({"quoted": price})).0, 201);
-    assert_eq!(send("credit-refunds", "r-3", json!({"transfer": bought})).0, 400, "no amount");
     scene.json(&format!("credit refund {id} --all"));
     until("the lender has the refund", || {
         (read(&format!("{line}/cases"))["data"][0]["kind"] == "reclaimed").then_some(())
@@ -100,9 +99,12 @@ fn a_purchase_names_its_shop_and_a_conversion_its_charge(scene: &Scene) {
     }
     let charge = scene.json("charge create friend 120 --currency CNY")["charge"].clone();
     let charge = charge.as_str().unwrap();
-    scene.json(&format!("credit pay me {charge} 120 --idempotency-key free"));
+    let bought = scene.json(&format!("credit pay me {charge} 120 --idempotency-key free"));
     let convert = "credit convert me --unbilled 120 --periods 3";
     scene.fails(convert, charge);
+    let refund = json!({"transfer": bought["transfer"]}).to_string();
+    let (status, why) = post(&scene.cluster.http, "/v1/credit-refunds", "r-3", &refund).unwrap();
+    assert!(status == 400 && why.contains("`all`"), "{why}");
     scene.json(&format!("{convert} --charge {charge}"));
 }
 
@@ -119,7 +121,7 @@ fn a_charge_for_repaying_early_needs_a_quote(scene: &Scene) {
     scene.fails("credit pay-off me --product dear", "charges for repaying early");
     let prepay = "credit prepay me 1 10 --product dear --idempotency-key p-2";
     scene.fails(prepay, "charges for repaying early");
-    scene.fails(&format!("{prepay} --at-most 10.00"), "QUOTE_EXPIRED");
+    scene.fails(&format!("{prepay} --at-most 9.99"), "QUOTE_EXPIRED");
     let settle = "credit settle me 1 --product dear --idempotency-key s-1";
     scene.fails(settle, "charges for repaying early");
     scene.json(&format!("{settle} --at-most 30.69"));

@@ -27,6 +27,8 @@ pub(super) struct Draft<'a> {
     pub(super) order: &'a Order,
     pub(super) body: Body,
     pub(super) now: Time,
+    /// The cluster's feature level. A line's own stops at 5.
+    level: u32,
     /// When the cluster was restored from a backup, or long ago.
     pub(super) restored: Time,
     pub(super) journal: Journal,
@@ -68,6 +70,7 @@ impl<'a> Draft<'a> {
             order,
             body,
             now,
+            level,
             restored,
             journal,
             payment: None,
@@ -135,7 +138,8 @@ impl<'a> Draft<'a> {
             matches!(activity.kind, ActivityKind::Repayment | ActivityKind::Refund);
         let refunder = self.refunder(&activity);
         if let Some(refunder) = refunder.filter(|_| activity.kind == ActivityKind::Purchase) {
-            outcome.line.note_purchase(refunder.to_u128(), activity.amount);
+            let keeps_total = Feature::BoundedMemories.is_on_at(self.level);
+            outcome.line.note_purchase(refunder.to_u128(), activity.amount, keeps_total);
         }
         for record in &outcome.records {
             if let Record::Repaid(receipt) = *record {

@@ -117,7 +117,12 @@ impl Draft<'_> {
             }
             Servicing::Dispute { purchase, amount, reason } => {
                 let reason = present.protect(&reason);
-                line.dispute(self.bought(purchase, present)?, amount.map(Amount::minor), &reason)?
+                let bought = self.bought(purchase, present)?;
+                // It may have been refunded, and would then come back twice.
+                if present.has(Feature::BoundedMemories) && !line.knows_refunds_of(bought) {
+                    return Err(Rejection::NotDisputable);
+                }
+                line.dispute(bought, amount.map(Amount::minor), &reason)?
             }
             Servicing::RequestRestructuring { periods, reason } => {
                 self.body.accepted_cost = None;

@@ -91,12 +91,11 @@ impl Line {
     ) -> Result<Outcome, Rejection> {
         let is_free = |place: &u32| self.disputes().iter().all(|open| open.place != *place);
         let place = (FIRST_PLACE..FUTURE).find(is_free).ok_or(Rejection::TooManyDisputes)?;
-        let left = match self.servicing.forgiveness.returned(bought) {
-            Some(returned) => bought.price.saturating_sub(returned),
-            // It may have been refunded, and would then come back twice.
-            None if self.has(Feature::BoundedMemories) => 0,
-            None => bought.price.min(self.purchase_principal()),
-        };
+        // If the refund total is unknown, no more than what is still owed is given up.
+        let left = self.servicing.forgiveness.returned(bought).map_or_else(
+            || bought.price.min(self.purchase_principal()),
+            |returned| bought.price.saturating_sub(returned),
+        );
         if left == 0 || self.today.days_since(bought.date) > DISPUTE_DAYS {
             return Err(Rejection::NotDisputable);
         }

@@ -15,7 +15,7 @@
 //! earlier one, the lender reclaims that much when the later ones come back.
 
 use bincode::{Decode, Encode};
-use ledger::{Feature, Rejection};
+use ledger::Rejection;
 
 use super::debts::{FUTURE, Kind};
 use super::disputes::{Bought, DISPUTE_DAYS, Dispute};
@@ -148,12 +148,16 @@ impl Line {
         self.servicing.forgiveness.unknown_until = until;
     }
 
-    /// Notes a new purchase, of which nothing has been forgiven.
-    pub fn note_purchase(&mut self, refunder: u128, price: u64) {
+    /// Whether the line knows how much of a purchase has come back.
+    pub(crate) fn knows_refunds_of(&self, bought: Bought) -> bool {
+        self.servicing.forgiveness.returned(bought).is_some()
+    }
+
+    /// Notes a new purchase, of which nothing has been forgiven. Without `keeps_total`, a full list drops its oldest.
+    pub fn note_purchase(&mut self, refunder: u128, price: u64, keeps_total: bool) {
         if self.servicing.forgiveness.forgiven == 0 && self.later.spared == 0 {
             return;
         }
-        let keeps_total = self.has(Feature::BoundedMemories);
         let later = &mut self.servicing.forgiveness.later;
         if later.len() < LATER_MAX {
             self.unlisted_purchases = 0;
