@@ -132,7 +132,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let authentication = match (&args.keys, args.open) {
         (Some(file), _) => Authentication::Keys(file.clone()),
         (None, true) => Authentication::Everybody,
-        (None, false) => Authentication::ThisMachine,
+        (None, false) => {
+            refuse_public_pages(args)?;
+            Authentication::ThisMachine
+        }
     };
     let process = format!("gateway-{}", args.number);
     let files = app::config::tls::files(&topology, &process, args.plaintext)?;
@@ -309,8 +312,17 @@ fn is_private(listener: &TcpListener) -> bool {
     listener.local_addr().is_ok_and(|address| address.ip().is_loopback())
 }
 
+/// A proxy on this machine would make every visitor of such a page the operator.
+fn refuse_public_pages(args: &Args) -> Result<(), Failure> {
+    let mut pages = args.public_url.iter().chain(&args.allowed_origins);
+    pages.find(|page| !app::outbound::is_loopback(page)).map_or(Ok(()), |page| Err(unguarded(page)))
+}
+
 fn too_open(listener: &TcpListener) -> Failure {
-    let address = listener.local_addr().map_or_else(|_| "it".to_owned(), |at| at.to_string());
+    unguarded(&listener.local_addr().map_or_else(|_| "it".to_owned(), |at| at.to_string()))
+}
+
+fn unguarded(address: &str) -> Failure {
     let what =
         format!("no API keys are configured, so any caller of {address} could move all money");
     Failure::config(what).with_hint("pass --keys FILE, or --open on a trusted network")

@@ -54,10 +54,13 @@ fn the_demo_serves_only_its_apis_on_another_address_and_warns() {
 
 #[test]
 fn a_gateway_without_keys_answers_only_to_its_own_names() {
-    let own = ["--public-url", "https://pay.example"];
-    for (flags, address) in [(own, 403), (["--allowed-hosts", "pay.example,10.0.0.5"], 200)] {
-        let cluster = Cluster::builder().gateway_flags(&flags).start();
+    let own: &[&str] = &["--public-url", "https://pay.example", "--open"];
+    for (flags, address) in [(own, 403), (&["--allowed-hosts", "pay.example,10.0.0.5"], 200)] {
+        let cluster = Cluster::builder().gateway_flags(flags).start();
         cluster.leader();
+        let (code, said) =
+            cluster.refused("gateway --topology cluster.toml --public-url https://pay.example");
+        assert!(code == 78 && said.contains("any caller of https://pay.example"), "{said}");
         assert_eq!(status(&cluster, "host", "pay.example:8080"), 200);
         assert_eq!(status(&cluster, "origin", "https://10.0.0.5"), address);
         assert_eq!(status(&cluster, "host", "page.example"), 403);
