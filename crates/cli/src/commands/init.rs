@@ -85,7 +85,8 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let out = args.out.clone().unwrap_or_else(|| PathBuf::from(&plan.name));
     let (parent, destination) = locate(&out)?;
     let contexts = Contexts::of_user()?;
-    let may_switch = is_unconfigured(&contexts, &plan.name, invocation)?;
+    // Examples that are typed later must not reach production unasked.
+    let may_switch = args.local && is_unconfigured(&contexts, &plan.name, invocation)?;
 
     app::private_files::restrict_new();
     let failed = |why| Failure::io(out.display(), &why);

@@ -81,7 +81,10 @@ fn each_host_gets_only_its_own_secrets() {
     }
     assert!(!topology.contains("private"), "{topology}");
     assert_eq!(topology.matches("admin = \"127.0.0.1:740").count(), 5, "{topology}");
-    let settings = succeeds(&shell, "config show");
+    assert!(
+        out.contains("context use prod") && !succeeds(&shell, "config show").contains("g.test")
+    );
+    let settings = succeeds(&shell, "config show --context prod");
     assert!(settings.contains("https://g.test:7100,https://a.test:7100"), "{settings}");
     fails(&shell, "local start prod", (64, "outside loopback"));
 }
@@ -177,7 +180,7 @@ fn a_hosts_script_installs_the_newest_certificate_and_keys() {
     let read = |file: &str| fs::read_to_string(shell.path(file)).unwrap();
     let copy = |to: &str| {
         let mut cp = Command::new("cp");
-        cp.args(["-rp", "prod/hosts/a.test", to]).current_dir(shell.path(""));
+        cp.args(["-rpL", "prod/hosts/a.test", to]).current_dir(shell.path(""));
         assert!(cp.status().unwrap().success());
     };
     let renew = |name: &str| {
@@ -188,11 +191,13 @@ fn a_hosts_script_installs_the_newest_certificate_and_keys() {
     };
     let is_installed =
         |file: &str| read(&format!("root/etc/paycore/{file}")) == read(&format!("prod/{file}"));
+    shell.file("prod/cluster.toml", &format!("# Edited.\n{}", read("prod/cluster.toml")));
     renew("node-1");
     succeeds(&shell, "keys new --tenant 7 --scope read --name shop --file prod/keys.toml");
     copy("earlier");
     assert_eq!(install(&shell, "prod/hosts/a.test"), Some(0));
     assert!(is_installed("certs/node-1.pem"), "the old certificate was installed");
+    assert!(is_installed("cluster.toml"), "the topology was installed without the edit");
     assert!(is_installed("keys.toml"), "the old key file was installed");
 
     let flags = "GATEWAY_NUMBER=1\nGATEWAY_FLAGS=--threads 2\n";

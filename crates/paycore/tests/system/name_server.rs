@@ -90,6 +90,7 @@ fn start(shell: &Shell, gateway: &str) -> [Process; 3] {
         "init a.test b.test --gateways {gateway} --shards 1 --day-offset +08:00 --open-admin"
     ));
     assert_eq!(code, 0, "{err}");
+    assert_eq!(shell.run("context use prod").0, 0);
     let servers = [
         ("a.log", "node --id 1 --data a"),
         ("b.log", "node --id 2 --data b"),

@@ -1,4 +1,4 @@
-//! Keeps the copies in the hosts' folders current when a command changes the original.
+//! Keeps the hosts' folders current when a command changes a file, where they have a copy of it and no link.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ pub(in crate::commands) fn refresh(original: &Path, screen: &Screen) -> Result<(
     let hosts = fs::read_dir(root.join(HOSTS)).map_err(|why| Failure::io(HOSTS, &why))?;
     let mut hosts: Vec<PathBuf> = hosts.flatten().map(|host| host.path()).collect();
     hosts.sort();
-    for host in hosts.iter().filter(|host| host.join(name).is_file()) {
+    for host in hosts.iter().filter(|host| is_copy(&host.join(name))) {
         replace_file::write(&host.join(name), &text)?;
         screen.say(format_args!("updated {}", host.join(name).display()));
         for other in installed_with(name) {
@@ -36,6 +36,10 @@ pub(in crate::commands) fn refresh(original: &Path, screen: &Screen) -> Result<(
         }
     }
     Ok(())
+}
+
+fn is_copy(path: &Path) -> bool {
+    path.is_file() && !path.is_symlink()
 }
 
 /// The files that must match a file for a host to start with it.

@@ -1,7 +1,8 @@
 //! The files of a new cluster. A host's folder is a subset of the operator's, under the same paths.
 
 use std::fs;
-use std::path::Path;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
 
 use access::MacKey;
 use access::keyring::Scope;
@@ -49,12 +50,12 @@ pub(super) fn write(root: &Path, plan: &Plan, topology: &Topology) -> Result<(),
     };
     target.write(&root.join(CONTEXT))?;
     for (name, host) in plan.hosts() {
-        write_host(root, &root.join(HOSTS).join(name), &host)?;
+        write_host(&root.join(HOSTS).join(name), &host)?;
     }
     Ok(())
 }
 
-fn write_host(root: &Path, folder: &Path, host: &Host) -> Result<(), Failure> {
+fn write_host(folder: &Path, host: &Host) -> Result<(), Failure> {
     let mut files = vec![TOPOLOGY.to_owned(), format!("{CERTS}/ca.pem"), CALLBACKS_SECRET.into()];
     let identity = |process: String| ["pem", "key"].map(|end| format!("{CERTS}/{process}.{end}"));
     if let Some(id) = host.node {
@@ -64,15 +65,20 @@ fn write_host(root: &Path, folder: &Path, host: &Host) -> Result<(), Failure> {
         files.extend(identity(format!("gateway-{number}")));
         files.extend([PASSWORDS_SECRET, KEYS].map(str::to_owned));
     }
-    for file in &files {
-        let text = fs::read_to_string(root.join(file)).map_err(|why| Failure::io(file, &why))?;
-        create(&folder.join(file), &text, 0o600)?;
-    }
+    files.iter().try_for_each(|file| link(folder, Path::new(file)))?;
     if let Some(number) = host.gateway {
         create(&folder.join(GATEWAY_ENVIRONMENT), &format!("GATEWAY_NUMBER={number}\n"), 0o600)?;
         files.push(GATEWAY_ENVIRONMENT.to_owned());
     }
     create(&folder.join("install"), &INSTALL.replace("@FILES@", &files.join(" ")), 0o700)
+}
+
+/// Puts a link to one of the operator's files into a host's folder. A copy would miss the operator's edits.
+fn link(folder: &Path, file: &Path) -> Result<(), Failure> {
+    let path = folder.join(file);
+    path.parent().map(create_directory).transpose()?;
+    let to_root: PathBuf = file.components().map(|_| "..").chain([".."]).collect();
+    symlink(to_root.join(file), &path).map_err(|why| Failure::io(path.display(), &why))
 }
 
 fn create(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
