@@ -41,6 +41,9 @@ impl Shop {
             &format!("{customer}/cards"),
             json!({ "bank": "sim", "number": "6200000000000005" }),
         );
+        let sources = json!({ "sources": ["wallet", card] });
+        let (status, listed) = post(&http, &format!("{customer}/funding-order"), &sources);
+        assert_eq!(status, 200, "{listed}");
         let application = json!({
             "merchant_account": merchant, "code": "rental", "mode": "deposit_free", "threshold": 500,
             "risk_cap": yuan(29_900),

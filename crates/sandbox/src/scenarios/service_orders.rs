@@ -23,6 +23,8 @@ impl Rental {
         let api = &session.api;
         let customer = open_wallet(api, funds).await?;
         let card = bind_card(api, &customer).await?;
+        let sources = json!({"sources": ["wallet", card]});
+        api.post(&format!("{customer}/funding-order"), sources).await?;
         let identity = json!({"class": 3, "is_name_checked": true, "is_face_checked": true});
         api.post(&format!("{customer}/customer:set-identity"), identity).await?;
         api.post(&format!("{customer}/score:open"), json!({"birth_date": "2000-01-01"})).await?;

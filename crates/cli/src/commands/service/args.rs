@@ -35,7 +35,7 @@ pub(super) enum Command {
     /// Reject an application under review (operators only)
     #[command(after_help = "Example:\n  paycore service reject acc_wang/umbrella --note expired")]
     Reject(WithNote),
-    /// Record the signed contract, and start the sandbox stage
+    /// Record the signed contract, and start the sandbox stage, in which named testers order with real money
     #[command(after_help = "Example:\n  paycore service sign acc_wang/umbrella --contract C-1042")]
     Sign {
         /// The contract's number
