@@ -147,7 +147,10 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
     // The marks of bookings are the tenant's. They stay, and show that the search can find a hash.
     let (hashes, folders) = (hashes(&table, &erased), [&home.join("backup"), archive.path()]);
     let found: BTreeSet<_> = folders.iter().flat_map(|folder| hashes_in(folder, &hashes)).collect();
-    assert_eq!(found, ["Transfer bank_booking=W-1", "Transfer bank_payout=P-1"].into());
+    assert_eq!(
+        found,
+        ["Transfer bank_booking=W-1", "Transfer bank_payout=P-1", "Transfer batch=March"].into()
+    );
     for folder in ["n1", "backup", "tables"] {
         assert!(!files_with(&home.join(folder), KEPT.as_bytes()).is_empty(), "{folder}");
     }

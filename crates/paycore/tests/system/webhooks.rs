@@ -127,7 +127,7 @@ fn retry_after_pauses_the_whole_endpoint_across_a_restart() {
     let shop = Shop::open(&cluster);
     (0..11).for_each(|_| shop.cause_event());
     shop.set("set", &json!({ "url": format!("http://{}/", receiver.address) }));
-    cluster.json(&format!("event replay {}", shop.id));
+    cluster.json(&format!("event replay {} --all", shop.id));
     let (paused, id) = (shop.after(8), shop.id);
     assert_eq!(receiver.requests().len(), 8, "only the requests that were in flight");
     assert_eq!(paused["retries"][0]["next_time"], paused["resume_time"]);

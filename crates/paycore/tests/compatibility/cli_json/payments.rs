@@ -137,7 +137,7 @@ fn webhooks(cli: &mut Recorder) {
     });
     cli.run("event secret acc_wang");
     cli.run("event rotate acc_wang");
-    cli.run("event replay acc_wang");
+    cli.run("event replay acc_wang --all");
     cli.run("event stop acc_wang");
     cli.run("event watch acc_wang --count 4");
 }

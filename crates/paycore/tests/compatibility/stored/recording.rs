@@ -224,6 +224,12 @@ pub(crate) fn compare(place: &str, old: &Value, new: &Value) -> Vec<String> {
             };
             stable.flat_map(field).collect()
         }
+        // Earlier releases also listed the secret from before a rotation.
+        (Value::Array(old), Value::Array(new))
+            if place.ends_with(".signing_secrets") && old.first() == new.first() =>
+        {
+            Vec::new()
+        }
         (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
             let items = old.iter().zip(new).enumerate();
             items
