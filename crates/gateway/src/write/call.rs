@@ -235,7 +235,7 @@ struct Notes {
     splits: Vec<Split>,
     /// The claims that a busy gateway did not know to be late.
     claims: Vec<(usize, TenantId, OrderId)>,
-    /// The requests whose card numbers were masked, as they came.
+    /// For each payment whose card numbers were masked, a denial with the fingerprint of the whole one.
     unmasked: Vec<(usize, Request)>,
 }
 

@@ -1,12 +1,13 @@
 //! Masks the card numbers in a request's text before it enters the log.
 //!
 //! The fingerprint is then that of the masked request, so no stored hash confirms a guess of the number. Below the feature's level,
-//! keys were stored with the fingerprint of the whole one. So in an upgraded cluster, a request that gets `KEY_REUSED` is sent once
-//! more as it came. Its key is in use, so that can only replay.
+//! keys were stored with the fingerprint of the whole one. So in an upgraded cluster, a payment that gets `KEY_REUSED` is sent once
+//! more as a denial, which has that fingerprint and no text. Its key is in use, so that can only replay.
 
+use std::iter::once;
 use std::sync::Arc;
 
-use ledger::{Directory, Feature, Key, Request};
+use ledger::{Command, Directory, Feature, Key, Request};
 use runtime::Instant;
 use wire::convert::Intent;
 
@@ -31,25 +32,34 @@ impl CardMask {
     pub(super) fn apply(&self, call: &mut Opening, place: usize, request: &mut Request) {
         let Some(masked) = self.of(request) else { return };
         let whole = std::mem::replace(request, masked);
-        if self.0.as_ref().is_some_and(|it| !it.get().has_its_first_level()) {
-            call.note_unmasked(place, whole);
+        // A denial covers no envelope's terms, and its reply explains no returned leg.
+        let is_plain = whole.command.attachments().is_some_and(|it| it.creation.is_none())
+            && !matches!(whole.command.bare(), Command::MultiTransfer { .. });
+        if is_plain
+            && self.0.as_ref().is_some_and(|it| !it.get().has_its_first_level())
+            && let Ok(denial) = whole.denied()
+            && !denial.command.is_internal()
+        {
+            call.note_unmasked(place, denial);
         }
     }
 }
 
 impl Writer {
-    /// `None` if `KEY_REUSED` stands.
+    /// Replays a key with the denial that [`CardMask::apply`] has noted. `None` if `KEY_REUSED` stands.
     pub(super) async fn replay_unmasked(
         &self,
-        request: Option<&Request>,
+        denial: Option<&Request>,
         deadline: Instant,
     ) -> Option<(Key, Finished)> {
-        let intent = Intent { request: request?.clone(), made: None, payer: None };
-        let key = intent.request.key;
-        let mut retry = self.router.send_unmasked(deadline, intent).await.ok()?;
-        if retry.has_splits() {
-            self.reads.explain_splits(&mut retry).await;
+        let request = denial?.clone();
+        let key = request.scoped_key();
+        // If only another scope has the key, the denial would be stored.
+        if !self.reads.is_known(&key, deadline).await.ok()? {
+            return None;
         }
-        (!retry.has_reused_keys()).then_some((key, retry))
+        let intent = Intent { request, made: None, payer: None };
+        let retry = self.router.send(deadline, once(Ok(intent))).await.ok()?;
+        (!retry.has_reused_keys()).then_some((key.key, retry))
     }
 }

@@ -187,20 +187,6 @@ impl Router {
         finished
     }
 
-    /// Like [`Self::send`], and leaves card numbers whole.
-    pub(super) fn send_unmasked(
-        &self,
-        deadline: Instant,
-        intent: Intent,
-    ) -> oneshot::Receiver<Finished> {
-        let (to, finished) = oneshot::channel();
-        let mut opening = self.open(deadline, 1, Way::Once(to));
-        let mut ranking = Ranking { highest: Priority::Finishing, is_busy: None };
-        self.route(&mut opening, &mut ranking, 0, Ok(intent));
-        opening.close();
-        finished
-    }
-
     /// Has it mask card numbers, from the level on that this directory shows.
     pub(crate) fn following(self, directory: Cached<Arc<ledger::Directory>>) -> Self {
         Self { card_mask: CardMask(Some(directory)), ..self }

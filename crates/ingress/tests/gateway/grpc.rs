@@ -380,7 +380,7 @@ async fn a_key_that_was_stored_with_a_whole_card_number_replays() {
     let asked = v1::TransferRequest { memo, ..transfer("old", &lin, &wang, 10) };
     cluster.shared.apply(&[asked.to_intent(ledger::TenantId(0)).unwrap().request]);
     assert!(cluster.client.transfer(asked.clone()).await.unwrap().into_inner().replayed);
-    assert_eq!(cluster.seen("old"), 2, "first masked, and then whole");
+    assert_eq!(cluster.seen("old"), 2, "first masked, and then as a fingerprint");
     let other = v1::TransferRequest { memo: "card 5555555555554444".to_owned(), ..asked };
     assert_eq!(code(&cluster.client.transfer(other).await.unwrap_err()), "KEY_REUSED");
     assert_eq!(cluster.balance(&wang), 10);
