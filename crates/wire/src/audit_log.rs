@@ -48,22 +48,39 @@ pub fn reason_header(reason: &str) -> Result<AsciiMetadataValue, Refusal> {
     header.parse().map_err(|_| Refusal::field(REASON, "is not a valid header value"))
 }
 
-/// Reads a UTF-8 header, percent-encoded or not. A `%` that starts no escape is taken literally.
+/// Reads a UTF-8 header, percent-encoded or not. A `%` that starts no escape is taken literally. Card numbers are masked.
 ///
 /// # Errors
-/// [`Refusal::InvalidField`] unless it is one line of at most [`REASON_BYTES_MAX`] bytes.
+/// [`Refusal::InvalidField`] unless it is one line of at most [`REASON_BYTES_MAX`] bytes, without one of paycore's secrets.
 pub fn read_reason(header: &[u8]) -> Result<String, Refusal> {
     let bytes = percent_decode(header).collect();
     let wrong = |why: &str| Refusal::field(REASON, why.to_owned());
-    let reason =
+    let mut reason =
         String::from_utf8(bytes).map_err(|_| wrong("is not UTF-8; write a percent sign as %25"))?;
     if reason.len() > REASON_BYTES_MAX {
         return Err(wrong(&format!("has {} bytes; use at most {REASON_BYTES_MAX}", reason.len())));
     }
+    if has_secret(&reason) {
+        return Err(wrong(
+            "has the secret of a key, a session or a webhook; write its name instead",
+        ));
+    }
+    ledger::Annotation::mask_like_memo(&mut reason);
     if reason.contains(char::is_control) {
         return Err(wrong(&invalid::text(&reason, "has a control character", "one line of text")));
     }
     Ok(reason)
+}
+
+fn has_secret(text: &str) -> bool {
+    /// Every secret has more characters after its prefix, and a name that merely begins alike has fewer.
+    const SECRET_BYTES_MIN: usize = 32;
+    let mut words = text.split(|it: char| !(it.is_ascii_alphanumeric() || "_-+/".contains(it)));
+    words.any(|word| {
+        let rest =
+            ["pk_", "pcs_", "pmk_", "pcl_", "whsec_"].iter().find_map(|it| word.strip_prefix(it));
+        rest.is_some_and(|rest| rest.len() >= SECRET_BYTES_MIN)
+    })
 }
 
 /// The request that records a one-time action on the cluster. Sending it again adds no second
@@ -131,5 +148,14 @@ mod tests {
             let public = v1::AuditAction::try_from(action as i32).unwrap().as_str_name();
             assert_eq!(public.to_lowercase(), format!("audit_action_{}", action.name()));
         }
+    }
+
+    #[test]
+    fn a_reason_keeps_neither_a_card_number_nor_a_secret() {
+        let reason = read_reason(b"stolen card 4111 1111 1111 1111, key pk_shop").unwrap();
+        assert_eq!(reason, "stolen card **** **** **** 1111, key pk_shop");
+        let refused =
+            read_reason(format!("leaked: pk_{}", "ab".repeat(32)).as_bytes()).unwrap_err();
+        assert!(!refused.to_string().contains("abab"), "{refused}");
     }
 }

@@ -147,6 +147,11 @@ impl Annotation {
         self
     }
 
+    /// Masks the card numbers in another text, as in a memo.
+    pub fn mask_like_memo(text: &mut String) {
+        card_numbers::mask_memo(text);
+    }
+
     pub(crate) fn may_have_card_number(&self) -> bool {
         self.metadata.values().chain([&self.memo]).any(|it| card_numbers::has_enough_digits(it))
     }
