@@ -39,8 +39,8 @@ enum Command {
     List(list::Args),
     /// Revoke an API key
     ///
-    /// Gateways reject the key within 2 seconds, or within a minute if they are cut off. This also revokes a key of
-    /// their key file.
+    /// Gateways reject the key within 2 seconds, or within a minute if they are cut off. A key of their key file is
+    /// revoked too, and the command then fails with the request to delete its entry.
     #[command(after_help = "Example:\n  paycore keys revoke shop --credentials keep")]
     Revoke {
         /// Name of the key

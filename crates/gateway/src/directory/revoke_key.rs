@@ -32,8 +32,8 @@ impl DirectoryApi {
         }
         self.check_choice(grant, asked, in_file.as_ref(), deadline).await?;
         let is_leaked = asked.credentials() == v1::CredentialAction::End;
-        let posted = if let Some(key) = in_file {
-            self.revoke_in_file(&intent, &key, is_leaked, caller(grant, call)).await?
+        let posted = if let Some(key) = &in_file {
+            self.revoke_in_file(&intent, key, is_leaked, caller(grant, call)).await?
         } else {
             let revoked = api.change_directory(Ok(intent), caller(grant, call)).await;
             if !revoked.as_ref().is_err_and(|why| why.code() != Code::NotFound) {
@@ -44,6 +44,11 @@ impl DirectoryApi {
         };
         if is_leaked {
             self.await_cut_off(posted.replayed, deadline).await?;
+        }
+        // A gateway that starts without the directory goes by its file alone, so the caller is not done yet.
+        let remedy = "it is revoked, but would work again while the directory is down, so delete its entry on every gateway";
+        if in_file.is_some() {
+            self.check_key_name("name", &asked.name, remedy)?;
         }
         Ok(posted)
     }

@@ -277,7 +277,7 @@ fn a_name_in_the_key_file_cannot_be_created_and_its_key_can_be_revoked() {
     let in_file = guarded.done(&format!("{new} both --file keys.toml"), root);
     until("the file is read", || (guarded.run("keys list", &in_file).0 == 0).then_some(()));
     guarded.done("keys new --tenant 7 --scope tenant --name planted", &in_file);
-    guarded.done("keys revoke both --credentials end", root);
+    refused("keys revoke both --credentials end");
     assert_eq!(guarded.run("keys list", &in_file).0, 77);
     assert_eq!(
         guarded.done("keys list", root),
