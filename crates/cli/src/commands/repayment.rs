@@ -64,7 +64,7 @@ struct Send {
     #[arg(value_name = "PAYER")]
     payer: String,
     /// Label or resource name of a bound card (see `paycore card list`). Operators can also give BANK/TOKEN, which
-    /// bypasses the customer's limits and fees; TOKEN is the bank's token, never the card number
+    /// bypasses the customer's limits and fees; TOKEN is the bank's token, and a card number is refused
     #[arg(value_name = "CARD")]
     card: String,
     /// Amount, such as 600.00
