@@ -24,14 +24,18 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::List { account, stage, page, .. } => {
             let merchant = account.as_ref().map(|name| context.account(name)).transpose()?;
             let found = block_on(async {
-                Ok(context.connect().await?.list_services(merchant, *stage, &page.query()).await?)
+                let client = context.connect().await?;
+                Ok(page
+                    .search(async |query| client.list_services(merchant, *stage, query).await)
+                    .await?)
             })?;
             return view::services(&found, context);
         }
         Command::Monitor { service, page, .. } => {
             let id = resolve(context, service)?;
             let found = block_on(async {
-                Ok(context.connect().await?.list_abnormal_orders(id, &page.query()).await?)
+                let client = context.connect().await?;
+                Ok(page.search(async |query| client.list_abnormal_orders(id, query).await).await?)
             })?;
             return view::abnormal_orders(&found, context);
         }

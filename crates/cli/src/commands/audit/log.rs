@@ -35,9 +35,13 @@ pub(super) struct Log {
 impl Log {
     pub(super) fn run(&self, invocation: &Invocation) -> Result<(), Failure> {
         let context = CliContext::new(invocation)?;
-        let (filter, query) = (self.filter(&context)?, self.page.query());
+        let filter = self.filter(&context)?;
         let page = block_on(async {
-            Ok(context.connect().await?.list_audit_records(&filter, &query).await?)
+            let client = context.connect().await?;
+            Ok(self
+                .page
+                .search(async |query| client.list_audit_records(&filter, query).await)
+                .await?)
         })?;
         let header = ["time", "action", "tenant", "subject", "detail", "actor", "reason"];
         ListFlags::show(context.screen(), &page, header, |record| {
@@ -80,10 +84,13 @@ impl Log {
     }
 }
 
+/// One for each of 64 shards, and one for the meta group.
+const SEALS_OF_A_DAY_MAX: u32 = 65;
+
 /// List the hash that seals each shard's days
 ///
 /// Keep these hashes outside the cluster, and pass them to `paycore audit verify --trusted-hash`. The highest shard
-/// number is the meta group.
+/// number is the meta group. With the default limit, a page that cannot hold one day's seals is lengthened.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore audit seals --limit 4")]
 pub(super) struct Seals {
@@ -94,10 +101,39 @@ pub(super) struct Seals {
 impl Seals {
     pub(super) fn run(&self, invocation: &Invocation) -> Result<(), Failure> {
         let (settings, query) = (&invocation.settings.client, self.page.query());
-        let page = block_on(async { Ok(settings.connect().await?.list_seals(&query).await?) })?;
+        let page = block_on(async {
+            let client = settings.connect().await?;
+            let page = client.list_seals(&query).await?;
+            if self.page.has_default_limit() && may_lack_shards(&page) {
+                return Ok(client.list_seals(&query.limit(SEALS_OF_A_DAY_MAX)).await?);
+            }
+            Ok(page)
+        })?;
         ListFlags::show(&invocation.screen, &page, ["date", "shard", "hash"], |seal| {
             let v1::DaySeal { shard, date, hash } = seal.clone();
             (transcode::to_json(seal), [date, shard.to_string(), hash])
         })
+    }
+}
+
+/// Whether a page ends within its first day.
+fn may_lack_shards(page: &client::ListPage<v1::DaySeal>) -> bool {
+    page.next_cursor.is_some() && page.items.is_sorted_by(|one, next| one.date == next.date)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_that_ends_within_its_first_day_may_lack_shards() {
+        let lacks = |dates: [&str; 2], cursor: &str| {
+            let seals =
+                dates.map(|date| v1::DaySeal { date: date.to_owned(), ..Default::default() });
+            may_lack_shards(&client::ListPage::new(seals.into(), cursor.to_owned()))
+        };
+        assert!(lacks(["2027-03-02", "2027-03-02"], "more"));
+        assert!(!lacks(["2027-03-02", "2027-03-02"], ""));
+        assert!(!lacks(["2027-03-02", "2027-03-01"], "more"));
     }
 }

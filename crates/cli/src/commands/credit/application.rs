@@ -123,8 +123,10 @@ impl Command {
             }
             Self::Applications { account, state, page, .. } => {
                 let account = account.as_ref().map(|name| context.account(name)).transpose()?;
-                let list =
-                    async |it: Client| it.credit_applications(account, *state, &page.query()).await;
+                let list = async |it: Client| {
+                    page.search(async |query| it.credit_applications(account, *state, query).await)
+                        .await
+                };
                 ListFlags::show(screen, &ask(context, list)?, COLUMNS, row)
             }
             Self::Decide { id, limit, decision, on, .. } => {

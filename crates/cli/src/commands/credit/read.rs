@@ -142,8 +142,9 @@ impl Command {
             }
             Self::List { account, state, page, .. } => {
                 let account = account.as_ref().map(|name| context.account(name)).transpose()?;
-                let page =
-                    ask(context, async |it| it.credit_lines(account, *state, &page.query()).await)?;
+                let page = ask(context, async |it| {
+                    page.search(async |query| it.credit_lines(account, *state, query).await).await
+                })?;
                 ListFlags::show(screen, &page, view::LINES, view::line_row)
             }
             Self::Export => app::block_on(export::run(context)),

@@ -9,11 +9,13 @@ use serde::Serialize;
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 
+const LIMIT_DEFAULT: i32 = 20;
+
 /// The time range, order and page of a list.
 #[derive(Debug, clap::Args)]
 pub struct ListFlags {
     /// Maximum number of results
-    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(i32).range(1..=i64::from(PAGE_SIZE_MAX)))]
+    #[arg(long, value_name = "N", default_value_t = LIMIT_DEFAULT, value_parser = clap::value_parser!(i32).range(1..=i64::from(PAGE_SIZE_MAX)))]
     limit: i32,
     /// Continue from this cursor, printed with the previous page
     #[arg(long, value_name = "CURSOR")]
@@ -38,6 +40,25 @@ impl ListFlags {
             until_time: self.until.map(|time| app::system_time(time).into()),
             oldest_first: self.oldest_first,
         })
+    }
+
+    pub const fn has_default_limit(&self) -> bool {
+        self.limit == LIMIT_DEFAULT
+    }
+
+    /// Reads the first page that has results, or else the last page. A filter can leave any number of pages empty.
+    pub async fn search<T>(
+        &self,
+        read: impl AsyncFn(&ListQuery) -> Result<ListPage<T>, client::Error>,
+    ) -> Result<ListPage<T>, client::Error> {
+        let mut query = self.query();
+        loop {
+            let page = read(&query).await?;
+            match &page.next_cursor {
+                Some(cursor) if page.items.is_empty() => query = query.cursor(cursor),
+                Some(_) | None => return Ok(page),
+            }
+        }
     }
 
     /// Prints a page. `row` gives an item's JSON form and its cells under `header`.
@@ -97,5 +118,28 @@ impl<J: Serialize> Show for Shown<'_, J> {
 
     fn lines(&self) -> serde_json::Result<Vec<String>> {
         self.data.iter().map(serde_json::to_string).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn a_search_goes_past_empty_pages() {
+        let flags =
+            ListFlags { limit: 20, cursor: None, since: None, until: None, oldest_first: false };
+        let read = async |query: &ListQuery| {
+            Ok(if *query == flags.query().cursor("second") {
+                ListPage::new(vec![7], "third".to_owned())
+            } else {
+                assert_eq!(*query, flags.query());
+                ListPage::new(Vec::new(), "second".to_owned())
+            })
+        };
+        let page = flags.search(read).now_or_never().unwrap().unwrap();
+        assert_eq!((page.items, page.next_cursor.as_deref()), (vec![7], Some("third")));
     }
 }

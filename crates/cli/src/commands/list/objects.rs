@@ -64,7 +64,8 @@ impl Accounts {
         let filter =
             narrow(filter, self.metadata.clone(), |all, (key, value)| all.metadata(key, value));
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_accounts(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self.flags.search(async |query| client.list_accounts(&filter, query).await).await?)
         })?;
         let header = ["OPENED", "ACCOUNT", "STATE", "BALANCE", "MEMO"];
         ListFlags::show(context.screen(), &page, header, |it| {
@@ -111,7 +112,8 @@ impl Holds {
         let filter =
             narrow(filter, resolve(self.account.as_deref(), context)?, |all, id| all.account(id));
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_holds(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self.flags.search(async |query| client.list_holds(&filter, query).await).await?)
         })?;
         let header = ["HOLD", "PAYER", "PAYEE", "AMOUNT", "STATE", "MEMO"];
         ListFlags::show(context.screen(), &page, header, |it| {
@@ -154,7 +156,8 @@ impl Charges {
         let filter =
             narrow(filter, resolve(self.account.as_deref(), context)?, |all, id| all.account(id));
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_charges(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self.flags.search(async |query| client.list_charges(&filter, query).await).await?)
         })?;
         let header = ["CREATED", "CHARGE", "MERCHANT", "AMOUNT", "STATE", "MEMO"];
         ListFlags::show(context.screen(), &page, header, |it| {
@@ -197,7 +200,8 @@ impl Refunds {
         let filter =
             narrow(filter, resolve(self.account.as_deref(), context)?, |all, id| all.account(id));
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_refunds(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self.flags.search(async |query| client.list_refunds(&filter, query).await).await?)
         })?;
         let header = ["CREATED", "REFUND", "MERCHANT", "AMOUNT", "REASON"];
         ListFlags::show(context.screen(), &page, header, |it| {
@@ -239,7 +243,8 @@ impl Envelopes {
         let filter =
             narrow(filter, resolve(self.account.as_deref(), context)?, |all, id| all.account(id));
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_envelopes(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self.flags.search(async |query| client.list_envelopes(&filter, query).await).await?)
         })?;
         let header = ["ENVELOPE", "SENDER", "AMOUNT", "REMAINING", "STATE", "GREETING"];
         ListFlags::show(context.screen(), &page, header, |it| {
@@ -278,7 +283,8 @@ impl Events {
         let filter =
             narrow(filter, resolve(self.account.as_deref(), context)?, |all, id| all.account(id));
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_events(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self.flags.search(async |query| client.list_events(&filter, query).await).await?)
         })?;
         let header = ["TIME", "ACCOUNT", "TYPE", "SUBJECT", "AMOUNT"];
         ListFlags::show(context.screen(), &page, header, |(account, it)| {

@@ -54,7 +54,11 @@ impl Transactions {
             filter = filter.metadata(key, value);
         }
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_transactions(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self
+                .flags
+                .search(async |query| client.list_transactions(&filter, query).await)
+                .await?)
         })?;
         ListFlags::show(context.screen(), &page, view::HEADER, |it| view::row(it, context))
     }

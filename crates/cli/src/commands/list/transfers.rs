@@ -51,7 +51,8 @@ impl Transfers {
             filter = filter.metadata(key, value);
         }
         let page = app::block_on(async {
-            Ok(context.connect().await?.list_transfers(&filter, &self.flags.query()).await?)
+            let client = context.connect().await?;
+            Ok(self.flags.search(async |query| client.list_transfers(&filter, query).await).await?)
         })?;
         ListFlags::show(context.screen(), &page, TransferView::HEADER, |transfer| {
             let view = TransferView::new(transfer, context);

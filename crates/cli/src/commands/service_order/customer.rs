@@ -103,10 +103,10 @@ fn change<R: ServiceOrderCall>(
 pub(super) fn list(args: &List, context: &CliContext<'_>) -> Result<(), Failure> {
     let account = args.account.as_ref().map(|name| context.account(name)).transpose()?;
     let page = block_on(async {
-        Ok(context
-            .connect()
-            .await?
-            .list_service_authorizations(account, &args.flags.query())
+        let client = context.connect().await?;
+        Ok(args
+            .flags
+            .search(async |query| client.list_service_authorizations(account, query).await)
             .await?)
     })?;
     ListFlags::show(context.screen(), &page, view::AUTHORIZATION_COLUMNS, |it| {

@@ -205,10 +205,10 @@ fn list(args: &List, state: Option<&str>, context: &CliContext<'_>) -> Result<()
     let state = state.map(|state| format!("SERVICE_ORDER_STATE_{}", state.to_uppercase()));
     let state = state.as_deref().and_then(ServiceOrderState::from_str_name);
     let page = block_on(async {
-        Ok(context
-            .connect()
-            .await?
-            .list_service_orders(account, state, &args.flags.query())
+        let client = context.connect().await?;
+        Ok(args
+            .flags
+            .search(async |query| client.list_service_orders(account, state, query).await)
             .await?)
     })?;
     ListFlags::show(context.screen(), &page, view::ORDER_COLUMNS, |it| view::order_row(it, context))
