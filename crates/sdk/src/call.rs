@@ -22,6 +22,7 @@ use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 use wire::additions::Additions;
+use wire::convert::ALIASES_HEADER;
 use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::v1;
 use wire::session::batched_methods;
@@ -103,7 +104,10 @@ impl Client {
     ) -> Result<Response<v1::Outcome>, Status> {
         let (deadline, (_in_progress, has_company)) =
             (crate::session::after(left), self.gathering().enter());
-        if has_company && call.message.encoded_len() <= GATHERED_BYTES_MAX {
+        if has_company
+            && call.message.encoded_len() <= GATHERED_BYTES_MAX
+            && self.resolved.header_for(&call.message).is_none()
+        {
             let (method, request) = (call.path.to_owned(), call.message.encode_to_vec());
             if let Some(outcome) = self.gather(v1::BatchedCall { method, request }, deadline).await
             {
@@ -285,7 +289,11 @@ impl Client {
         &self,
         request: Request<Call<R>>,
     ) -> Result<Response<R>, Status> {
-        let (metadata, extensions, Call { path, message, additions, .. }) = request.into_parts();
+        let (mut metadata, extensions, Call { path, message, additions, .. }) =
+            request.into_parts();
+        if let Some(aliases) = self.resolved.header_for(&message) {
+            metadata.insert(ALIASES_HEADER, aliases);
+        }
         let request = Request::from_parts(metadata, extensions, message);
         let reply = self.exchange(path, request, additions).await?;
         Ok(Response::new(reply.get_ref().read()?))

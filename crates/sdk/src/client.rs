@@ -22,6 +22,7 @@ use crate::gathering::Gathering;
 use crate::passwords::PaymentPassword;
 use crate::posted::Posted;
 use crate::request::Request;
+use crate::resolved_aliases::ResolvedAliases;
 use crate::session::Session;
 use crate::tls::Tls;
 use crate::unanswered::{Guard, Unanswered};
@@ -38,6 +39,7 @@ pub struct Client {
     pub(crate) device: Option<Arc<Device>>,
     pub(crate) unanswered: Arc<Unanswered>,
     pub(crate) guard: Option<Guard>,
+    pub(crate) resolved: Arc<ResolvedAliases>,
 }
 
 impl Client {
@@ -94,6 +96,7 @@ impl Client {
             device: None,
             unanswered: Arc::default(),
             guard: None,
+            resolved: Arc::default(),
         }
     }
 
@@ -153,7 +156,8 @@ impl Client {
     }
 
     /// Tells the gateway which aliases the ids in this client's requests came from, so that a retry pays once although one of them
-    /// has moved. Put the payer first: only the first 64 count. A name that is no alias is left out.
+    /// has moved. Put the payer first: only the first 64 count. A name that is no alias is left out. These replace what
+    /// [`Client::alias`] has remembered.
     #[must_use]
     pub fn with_aliases<'a>(
         mut self,

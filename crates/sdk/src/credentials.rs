@@ -55,15 +55,7 @@ impl Credentials {
         &mut self,
         aliases: impl IntoIterator<Item = (&'a str, AccountId)>,
     ) {
-        let pair = |(name, account): (&str, AccountId)| {
-            Some(format!("acc_{}={account}", read_alias(name)?))
-        };
-        let pairs: Vec<_> = aliases.into_iter().filter_map(pair).take(HEADER_ALIASES_MAX).collect();
-        let mut header =
-            AsciiMetadataValue::try_from(pairs.join(",")).ok().filter(|_| !pairs.is_empty());
-        // An alias may be a person's name or phone number.
-        header.iter_mut().for_each(|it| it.set_sensitive(true));
-        self.aliases = header;
+        self.aliases = aliases_header(aliases);
     }
 
     /// Whether a session can carry them. A restricted credential may open none, and aliases belong to one call.
@@ -81,6 +73,20 @@ impl Credentials {
             found.add(additions::REASON);
         }
     }
+}
+
+/// The value of [`ALIASES_HEADER`] for the first of these pairs. `None` if there are none.
+pub(crate) fn aliases_header<'a>(
+    aliases: impl IntoIterator<Item = (&'a str, AccountId)>,
+) -> Option<AsciiMetadataValue> {
+    let pair =
+        |(name, account): (&str, AccountId)| Some(format!("acc_{}={account}", read_alias(name)?));
+    let pairs: Vec<_> = aliases.into_iter().filter_map(pair).take(HEADER_ALIASES_MAX).collect();
+    let mut header =
+        AsciiMetadataValue::try_from(pairs.join(",")).ok().filter(|_| !pairs.is_empty());
+    // An alias may be a person's name or phone number.
+    header.iter_mut().for_each(|it| it.set_sensitive(true));
+    header
 }
 
 impl Interceptor for Credentials {

@@ -113,7 +113,8 @@ impl Client {
         Ok(self.once(|| self.unary(timed(Call::of(&request), self.timeout()))).await?.secret)
     }
 
-    /// Resolves one of the tenant's aliases to its account.
+    /// Resolves one of the tenant's aliases to its account. This client and its clones remember it, so that a call with that
+    /// account pays once under its key even if the alias has moved.
     ///
     /// # Errors
     /// [`Error::Refused`] with `ALIAS_NOT_FOUND`, or another [`Error`] if the call fails.
@@ -121,10 +122,12 @@ impl Client {
         let request = v1::GetAliasRequest { alias: alias.to_owned() };
         let answer = self.read(request).await?;
         let account = wire::convert::account_id("account", &answer.account);
-        account.map_err(|_| Error::Unreadable("alias"))
+        let account = account.map_err(|_| Error::Unreadable("alias"))?;
+        self.resolved.remember(alias, account);
+        Ok(account)
     }
 
-    /// Like [`Self::alias`], but distinguishes a deleted alias from one that never existed.
+    /// Like [`Self::alias`], but remembers nothing, and distinguishes a deleted alias from one that never existed.
     ///
     /// # Errors
     /// An [`Error`] if the call is refused or fails.

@@ -83,6 +83,7 @@ mod refunds;
 mod repayments;
 pub mod reports;
 mod request;
+mod resolved_aliases;
 mod restricted;
 mod retry;
 pub mod scores;

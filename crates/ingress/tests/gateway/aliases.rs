@@ -117,3 +117,24 @@ async fn the_same_request_pays_once_after_its_payers_alias_has_moved() {
     assert_eq!([&old, &new, &shop].map(|it| cluster.balance(it)), [899, 988, 113]);
     assert_eq!(http.get("/v1/aliases", &[]).await.json()["data"], json!([to(&new)]));
 }
+
+#[tokio::test]
+async fn the_sdk_pays_once_from_an_alias_that_it_has_looked_up() {
+    let mut cluster = Cluster::start().await;
+    let payers = [cluster.wallet("old", 100).await, cluster.wallet("new", 100).await];
+    let wang = cluster.wallet("wang", 0).await;
+    let payee = wire::convert::account_id("name", &wang).unwrap();
+    let price = client::Money::minor(8, client::Currency::CNY).unwrap();
+    let mut http = Http::connect(&cluster.http).await;
+    for (payer, is_replay) in payers.iter().zip([false, true]) {
+        let alias = json!({ "alias": "acc_lin", "account": payer });
+        assert_eq!(http.post("/v1/aliases", payer, &alias).await.status, 201);
+        let sdk = client::Client::connect(format!("http://{}", cluster.address)).await.unwrap();
+        let lin = sdk.alias("acc_lin").await.unwrap();
+        let invoice = client::Request::transfer(lin, payee, price).with_key("invoice");
+        assert_eq!(sdk.send(&invoice).await.unwrap().replayed, is_replay);
+        let key = format!("delete {payer}");
+        assert_eq!(http.post("/v1/aliases/acc_lin:delete", &key, &json!({})).await.status, 200);
+    }
+    assert_eq!(cluster.balance(&wang), 8);
+}

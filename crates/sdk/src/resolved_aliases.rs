@@ -1,0 +1,53 @@
+//! The aliases that a client has looked up.
+//!
+//! A key's scope follows from the account, so a program that looks an alias up again after it has moved would pay twice under one key.
+//! A call therefore tells the gateway which aliases its ids came from, and the gateway looks for the key at their former accounts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{PoisonError, RwLock};
+
+use ledger::AccountId;
+use prost::Message;
+use tonic::metadata::AsciiMetadataValue;
+use wire::convert::account_id;
+
+use crate::credentials::aliases_header;
+
+/// As many aliases as a tenant can have. A look-up is remembered until at least this many other accounts have followed it.
+const ACCOUNTS_MAX: usize = 10_000;
+
+/// `acc_` and 32 hexadecimal digits.
+const ID_BYTES: usize = 36;
+
+type Generation = BTreeMap<AccountId, BTreeSet<String>>;
+
+/// The latest look-ups, and those before them.
+#[derive(Debug, Default)]
+pub(crate) struct ResolvedAliases(RwLock<[Generation; 2]>);
+
+impl ResolvedAliases {
+    pub(crate) fn remember(&self, alias: &str, account: AccountId) {
+        let mut generations = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let [latest, earlier] = &mut *generations;
+        if latest.len() >= ACCOUNTS_MAX && !latest.contains_key(&account) {
+            *earlier = std::mem::take(latest);
+        }
+        latest.entry(account).or_default().insert(alias.to_owned());
+    }
+
+    /// The header for a request, if it has the id of such an account in any field.
+    pub(crate) fn header_for(&self, request: &impl Message) -> Option<AsciiMetadataValue> {
+        let generations = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        if generations.iter().all(BTreeMap::is_empty) {
+            return None;
+        }
+        let (bytes, mut seen) = (request.encode_to_vec(), BTreeSet::new());
+        let ids = bytes.windows(ID_BYTES).filter(|text| text.starts_with(b"acc_"));
+        let accounts = ids.filter_map(|id| account_id("", str::from_utf8(id).ok()?).ok());
+        let pairs = accounts.flat_map(|account| {
+            let aliases = generations.iter().filter_map(move |it| it.get(&account)).flatten();
+            aliases.map(move |alias| (alias.as_str(), account))
+        });
+        aliases_header(pairs.filter(|pair| seen.insert(*pair)))
+    }
+}
