@@ -17,9 +17,13 @@ import java.util.concurrent.locks.LockSupport;
 /** Completes futures, which runs the application's callbacks. Any may block, so a thread first summons another for those that wait. */
 final class Completer {
   private static final Duration CALLBACKS_MAX = Duration.ofSeconds(10);
+  private static final Duration WRITES_CHECK_EVERY = Duration.ofMillis(100);
 
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
   private final Set<Future<?>> futures = ConcurrentHashMap.newKeySet();
+  /** The asynchronous writes whose callbacks have not returned yet. */
+  private final Set<Future<?>> writes = ConcurrentHashMap.newKeySet();
+  private final AtomicBoolean isKeepingAlive = new AtomicBoolean();
   private final AtomicBoolean isSummoned = new AtomicBoolean();
   private final ThreadLocal<Boolean> isOwnThread = ThreadLocal.withInitial(() -> false);
   private final ExecutorService threads =
@@ -34,8 +38,28 @@ final class Completer {
     waiting.add(() -> {
       completion.run();
       futures.remove(future);
+      writes.remove(future);
     });
     summon();
+  }
+
+  /** Keeps the JVM alive until a write's callbacks have returned, so that the end of {@code main} drops no payment. */
+  void keepAliveFor(Future<?> write) {
+    writes.add(write);
+    if (write.isDone()) {
+      writes.remove(write);
+    } else if (isKeepingAlive.compareAndSet(false, true)) {
+      Thread.ofPlatform().name("paycore-writes").daemon(false).start(this::keepAlive);
+    }
+  }
+
+  private void keepAlive() {
+    do {
+      while (!writes.isEmpty()) {
+        LockSupport.parkNanos(WRITES_CHECK_EVERY.toNanos());
+      }
+      isKeepingAlive.set(false);
+    } while (!writes.isEmpty() && isKeepingAlive.compareAndSet(false, true));
   }
 
   private void summon() {

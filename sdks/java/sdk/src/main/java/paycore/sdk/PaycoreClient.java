@@ -85,7 +85,12 @@ public final class PaycoreClient implements AutoCloseable {
    * request may still be applied.
    */
   public <Q extends Message, R extends Message> CompletableFuture<R> callAsync(MethodDescriptor<Q, R> method, Q request) {
-    return Call.start(gateways, Operation.of(method, request, settings), settings.timeout(), completer::complete);
+    Operation<R> operation = Operation.of(method, request, settings);
+    CompletableFuture<R> result = Call.start(gateways, operation, settings.timeout(), completer::complete);
+    if (operation.repetition() != Repetition.READ) {
+      completer.keepAliveFor(result);
+    }
+    return result;
   }
 
   /**

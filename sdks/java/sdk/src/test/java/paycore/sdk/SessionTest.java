@@ -15,6 +15,7 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -149,6 +150,20 @@ class SessionTest extends FakeCluster {
     first.nextFrame().answerAll(POSTED);
     first.nextFrame().answerAll(POSTED);
     assertEquals(POSTED.getPosted(), both.get());
+  }
+
+  @Test
+  void aWriteKeepsTheJvmAliveUntilItsCallbackReturns() throws Exception {
+    Set<Thread> before = Thread.getAllStackTraces().keySet();
+    CompletableFuture<Void> mayReturn = new CompletableFuture<>();
+    client(first).callAsync(TRANSFER, transfer("k")).thenRun(mayReturn::join);
+    Thread keeper = Thread.getAllStackTraces().keySet().stream()
+        .filter(thread -> thread.getName().equals("paycore-writes") && !before.contains(thread)).findAny().orElseThrow();
+    assertFalse(keeper.isDaemon());
+    first.nextFrame().answerAll(POSTED);
+    assertFalse(keeper.join(Duration.ofMillis(300)));
+    mayReturn.complete(null);
+    assertTrue(keeper.join(Duration.ofSeconds(45)));
   }
 
   @Test
