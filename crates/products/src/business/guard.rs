@@ -56,7 +56,10 @@ impl Guard for WalletGuard {
     /// A record alone is not enough: a shop gets one with its first card or merchant key.
     fn has_limits(&self, record: &Order) -> bool {
         let body = Body::of(record);
-        body.password.is_some() || body.day_max.is_some() || body.identity != Identity::UNKNOWN
+        body.owner.is_some()
+            || body.password.is_some()
+            || body.day_max.is_some()
+            || body.identity != Identity::UNKNOWN
     }
 
     fn with_device_key(&self, record: &Order, signed: &Signed) -> Option<DecodedRecord> {

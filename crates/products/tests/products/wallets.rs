@@ -693,6 +693,16 @@ fn an_ordinary_accounts_password_and_limit_cover_its_gifts_and_purchases() {
 }
 
 #[test]
+fn an_unverified_owners_offer_counts_against_the_class_limit() {
+    let mut scene = Scene::new(LEVEL_MAX, Layout::CrossShard, 1);
+    let payer = scene.payer;
+    op::customer(&mut scene, payer);
+    scene.act(&Action::Own(Owner(7))).unwrap();
+    let Step::Ask(_, pay) = op::send_offer(&mut scene) else { panic!("not a request") };
+    assert_eq!((scene.command(pay), scene.used(Count::Ever)), (Ok(()), UNITS));
+}
+
+#[test]
 fn a_bill_is_not_repaid_while_another_repayment_of_its_card_is_under_way() {
     let repay = |card, portion| {
         let (kind, amount) = (Kind::Repayment, minor(UNITS));

@@ -79,7 +79,6 @@ async fn run(client: &Client, case: Case) {
     };
     let cards = [bind("4111111111111111").await, bind("5555555555554444").await];
     let scene = Scene { client, wallet, payee, cards, money: fen(1) };
-    client.ask_password(&PasswordRequest::set(wallet, None, Some(PASSWORD))).await.unwrap();
     let (mut payments, mut calls) = (Vec::new(), Vec::new());
     for (operation, units) in DEBITS.iter().zip(1_000..) {
         let (payment, call) =
@@ -148,6 +147,7 @@ async fn run(client: &Client, case: Case) {
 /// Returns the client that signs.
 async fn protect(scene: Scene<'_>, mut payments: Vec<AuthorizedPayment>, case: Case) -> Client {
     let Scene { client, wallet, payee, .. } = scene;
+    client.ask_password(&PasswordRequest::set(wallet, None, Some(PASSWORD))).await.unwrap();
     client.protect_wallet_keeping_cards(wallet, "protect").await.unwrap();
     if case == Case::ClassLimit {
         payments.push(AuthorizedPayment::to(payee, fen(CLASS_1_MAX)));

@@ -50,6 +50,8 @@ pub(super) fn finish(round: &StoredRound<'_>) {
     round.api().post("charges", next);
     round.await_gain("household", -SMALL);
     round.call("household", ":unprotect", json!({ "password": PASSWORD }));
+    let check = format!("{}/password:check", round.name("household"));
+    round.api().post(&check, json!({ "password": PASSWORD }));
     let payment = json!({ "payer_account": round.name("household"), "amount": cny(LARGE) });
     round.call("unpaid bill", ":pay", payment);
     round.await_gain("household", -SMALL - LARGE);
