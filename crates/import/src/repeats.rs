@@ -5,6 +5,7 @@
 //! | is new, and the namespace has had another `identity` | with its payee and amount, under that `identity` |
 //! | was rejected, and is retried | with its payee and amount, since the rejection |
 //! | is new, has no identity, and stands beside paid rows | of their batch that has left the file, with its payee or its amount |
+//! | is new, has no identity, and its file has no paid row | of its batch in the last days, with its payee |
 //!
 //! A row that repeats another of its file in every cell may have been pasted twice.
 //!
@@ -15,7 +16,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use app::exit::Failure;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Time, ValueDate};
-use wire::convert::repeats::PastPayment;
+use wire::convert::repeats::{PastPayment, RECENT_MS};
 
 use super::accounts::Accounts;
 use super::job::{Import, OnPaid};
@@ -106,6 +107,10 @@ impl Import {
             let lines = file.lines(|row| copies.contains(&row.line) && !row.is_paid())?;
             self.stop_at(&lines, "a copy of an earlier row")?;
         }
+        if !is_unchanged && !has_label && !self.map.has_identity() {
+            let lines = file.corrections(&self.batch).await?;
+            self.stop_at(&lines, "a correction of this import's recent payment to its payee")?;
+        }
         if let Some(period) = rekeyed {
             let lines = file.paid_in(period).await?;
             self.stop_at(&lines, "a payment that was made under another `identity`")?;
@@ -151,6 +156,36 @@ impl<H: History> Comparison<'_, H> {
         self.lines(|row| {
             let mut alike = debits.get(&row.content).into_iter().flatten();
             row.state == State::Unsent && alike.any(|debit| row.may_be(debit))
+        })
+    }
+
+    /// A file with paid rows shows which ones have left it, so [`Self::edited`] deals with that.
+    async fn corrections(&mut self, batch: &str) -> Result<Vec<u64>, Failure> {
+        let mut payers = BTreeSet::new();
+        for row in self.rows.read()? {
+            let row = row?;
+            if row.is_paid() {
+                return Ok(Vec::new());
+            }
+            payers.insert(row.content.0);
+        }
+        let Some(first) = self.history.bookmark(&self.keys.run_bookmark(1)).await? else {
+            return Ok(Vec::new());
+        };
+        let since = Some(first.at.max(self.history.now().await?.minus_ms(RECENT_MS)));
+        let payers: Vec<_> =
+            self.accounts.values().copied().filter(|id| payers.remove(id)).collect();
+        let is_own = async |debit: &PastPayment| Ok(debit.batch == batch);
+        let debits =
+            debits_of(self.history, &payers, Period { since, until: None }, is_own).await?;
+        let mut paid = HashSet::new();
+        for ((payer, payee, _), debits) in debits {
+            paid.extend(debits.iter().map(|debit| (payer, payee, debit.value_date)));
+        }
+        self.lines(|row| {
+            let (payer, payee, _) = row.content;
+            let is_paid = |date| paid.contains(&(payer, payee, date));
+            row.state == State::Unsent && (is_paid(row.value_date) || is_paid(None))
         })
     }
 

@@ -349,7 +349,9 @@ async fn existing_accounts_are_used_unchanged() {
     Fixture::with(MAP, b"1,1,s1,5.00\n").import(&bank).await.unwrap();
     // Another file would give the same payer another opening balance, but the account keeps its
     // balance.
-    let fixture = Fixture::with(MAP, b"9,1,s1,1.00\n");
+    let mut fixture = Fixture::with(MAP, b"9,1,s1,1.00\n");
+    assert!(fixture.import(&bank).await.is_err() && fixture.report().contains("a correction"));
+    fixture.allows_repeats = true;
     let summary = fixture.import(&bank).await.unwrap();
     assert_eq!((summary.tally.accounts_there, summary.tally.accounts_failed), (2, 0));
     assert_eq!(summary.verdict().unwrap_err().exit(), 3);

@@ -149,7 +149,6 @@ impl Batch<'_> {
         let accounts = all(self.file.rows.iter().map(|row| self.resolve(&history, row))).await?;
         self.check_currency(&client).await?;
         self.check_former_payers(&history).await?;
-        self.check_ids_in_file(&history, &accounts).await?;
         self.check_ids_without_journal(&history).await?;
 
         let mut payroll = Payroll::new(self.payer, &args.batch, self.total).whole_batch();

@@ -106,7 +106,8 @@ async fn a_paid_row_is_not_paid_again_under_a_new_id() {
     assert_eq!(cluster.balance(&lin), 101);
 
     // Beside the paid row it is a second payment, which can then be sent alone.
-    for rows in [&[("001", &lin), ("1", &lin)][..], &[("1", &lin)]] {
+    assert_eq!(send(&[("001", &lin), ("1", &lin)], false).await.places(), ["/rows/1/id"]);
+    for rows in [&[("001", &lin), ("b", &lin)][..], &[("b", &lin)]] {
         assert_eq!(send(rows, false).await.status, 200);
     }
     send(&[("3", &lin)], true).await;

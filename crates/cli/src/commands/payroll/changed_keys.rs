@@ -1,7 +1,5 @@
 //! Detects a paid row with a new key, where the batch's journal cannot show it.
 
-use std::collections::BTreeMap;
-
 use app::exit::Failure;
 use client::AccountId;
 use import::alias_trail::AliasTrail;
@@ -39,26 +37,6 @@ impl Batch<'_> {
                     "to finish the batch, give {former} as the payer; for other payments, use another --batch"
                 );
                 return Err(Failure::usage(message).with_hint(hint));
-            }
-        }
-        Ok(())
-    }
-
-    /// Stops at one account under two spellings of an id, unless both were sent before.
-    pub(super) async fn check_ids_in_file(
-        &self,
-        history: &impl History,
-        accounts: &[AccountId],
-    ) -> Result<(), Failure> {
-        let mut seen = BTreeMap::new();
-        for (row, account) in self.file.rows.iter().zip(accounts) {
-            let id = &row.names[0];
-            let Some(other) = seen.insert((plain(id), *account), id) else { continue };
-            let outcomes = all([id, other].map(|id| self.outcome(history, self.payer, id))).await?;
-            if outcomes.contains(&Outcome::Unused) {
-                let cause =
-                    format!("the file also pays this account under the id `{}`", shown(other));
-                return Err(self.respelled(row.number, &cause, "remove one of the rows"));
             }
         }
         Ok(())

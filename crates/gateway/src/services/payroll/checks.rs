@@ -85,6 +85,7 @@ impl<'a> Checks<'a> {
         }
         self.check_amounts(&plan, &journal, available)?;
         if self.has_journal() {
+            self.check_ids(&plan)?;
             self.check_spelling(journal.runs > 0 || !replies.is_empty()).await?;
             self.check_other_payers(&plan).await?;
         }

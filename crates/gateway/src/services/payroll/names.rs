@@ -1,4 +1,6 @@
-//! Catches a batch that comes back in another spelling, or from another payer. Either gives every row a new key.
+//! Catches a batch or an id in another spelling, and a batch from another payer. Each gives a row a new key.
+
+use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 use tonic::Status;
@@ -15,6 +17,25 @@ impl Checks<'_> {
         self.write(self.spelling_name(), self.asked.batch.clone()).await?;
         if !self.write(self.payers_name("first"), self.payroll.payer.to_string()).await? {
             self.write(self.payers_name("more"), String::new()).await?;
+        }
+        Ok(())
+    }
+
+    /// Stops at one account under two spellings of an id, unless both were sent before.
+    pub(super) fn check_ids(&self, plan: &Plan) -> Result<(), Status> {
+        let mut seen = BTreeMap::new();
+        let rows = self.asked.rows.iter().zip(&self.payroll.rows).zip(&plan.steps);
+        for (place, ((asked, row), step)) in rows.enumerate() {
+            let own = (&asked.id, step.reply.is_some());
+            if let Some((other, is_sent)) = seen.insert((as_saved(&asked.id), row.account), own)
+                && !(is_sent && own.1)
+            {
+                let why = format!(
+                    "the batch also pays this account under the id `{}`; remove one of the rows, or give another payment a clearly different id",
+                    invalid::excerpt(other).escape_debug()
+                );
+                return Err(refused(Refusal::field(format!("rows[{place}].id"), why)));
+            }
         }
         Ok(())
     }
@@ -69,16 +90,21 @@ impl Checks<'_> {
 
     /// Where the command of release 0.5.0 recorded the spelling.
     fn released_spelling_name(&self) -> String {
-        let mut name = self.asked.batch.to_uppercase();
-        if name.bytes().all(|byte| byte.is_ascii_digit()) {
-            name = format!("{:0>1}", name.trim_start_matches('0'));
-        }
+        let name = as_saved(&self.asked.batch);
         format!("payroll/name/{}/{}", self.payroll.payer, hash(&name))
     }
 
     fn payers_name(&self, kind: &str) -> String {
         format!("payroll/payers/{}/{kind}", hash(&plain(&self.asked.batch)))
     }
+}
+
+/// A name without what a spreadsheet may change: its case, and a number's leading zeros.
+fn as_saved(name: &str) -> String {
+    if name.bytes().all(|byte| byte.is_ascii_digit()) {
+        return format!("{:0>1}", name.trim_start_matches('0'));
+    }
+    name.to_uppercase()
 }
 
 /// A name's words and numbers, without case, punctuation or leading zeros.

@@ -138,7 +138,7 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
     assert_eq!(home.import(""), [300, 0]);
     home.write("in.csv", "from,to,amount\nt,a,1\nt,b,2\nt,c,4\nt,d,7\nt,e,3\nt,f,5\nt,g,9\n");
     assert_eq!(home.import(""), [3_100, 0]);
-    home.write("in.csv", "from;to;amount;net\nt;a;2,500;9\n");
+    home.write("in.csv", "from;to;amount;net\nt;z;2,500;9\n");
     assert_eq!(home.import("--decimal point"), [250_000, 0]);
     home.write("map.toml", MAP.replace("\"amount\"", "\"net\""));
     home.fails(IMPORT, 2, &["read other payments"]);
