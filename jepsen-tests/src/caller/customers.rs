@@ -157,10 +157,39 @@ async fn move_money(
             client.send_repayment(&new.no_wait(true).with_key(key)).await
         }
     };
+    let told = match told {
+        Err(error) => started(client, error).await,
+        posted @ Ok(_) => posted,
+    };
     if let Ok(Posted { repayment: Some(repayment), .. }) = &told {
         book.borrow_mut().repayments.insert(id.to_owned(), *repayment);
     }
     Ok(told)
+}
+
+/// A retry reports a decline that is known by then. The history has the debit's start, and reads its end separately.
+async fn started(client: &Client, error: Error) -> Result<Posted, Error> {
+    let Error::Rejected { metadata, .. } = &error else { return Err(error) };
+    let value = |name: &str| metadata.iter().find(|it| it.0 == name)?.1.rsplit('/').next();
+    let repayment = value("payment").and_then(|it| it.parse().ok());
+    let transfer = value("transfer").and_then(|it| it.parse().ok());
+    let Some((repayment, transfer)) = repayment.zip(transfer) else { return Err(error) };
+    let read = client.repayment(repayment, client::Freshness::Linearizable).await;
+    let unread = || Error::Unknown { message: "the declined debit cannot be read".to_owned() };
+    let at = read.ok().and_then(|it| it.paid_at).ok_or_else(unread)?;
+    Ok(Posted {
+        transfer,
+        at,
+        replayed: true,
+        repayment: Some(repayment),
+        account: None,
+        hold: None,
+        envelope: None,
+        offer: None,
+        charge: None,
+        card: None,
+        share: None,
+    })
 }
 
 /// A code's text, issued on first use. Two codes issued in the same millisecond are identical, so a

@@ -28,7 +28,7 @@ const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
     .without_max_times();
 
 impl Api {
-    /// Waits for the debit that a posted request has started for this payer.
+    /// Waits for the debit that a posted request has started for this payer. With `no_wait`, only a retry looks, and only once.
     ///
     /// # Errors
     /// `PAYMENT_DECLINED` if it has failed, and `OUTCOME_UNKNOWN` if the deadline comes first.
@@ -37,11 +37,12 @@ impl Api {
         tenant: TenantId,
         payer: AccountId,
         posted: v1::Posted,
+        no_wait: bool,
         deadline: Instant,
     ) -> Result<v1::Posted, Status> {
         let debit = debit_of(&posted, payer.slot()).ok_or_else(unknown)?;
         let result = |order: &Order, _| repayment::is_debited(order);
-        Box::pin(self.await_order(tenant, debit, result, posted, deadline)).await
+        Box::pin(self.await_order(tenant, debit, result, posted, no_wait, deadline)).await
     }
 
     /// Like [`Self::await_card`], for the open attempt to collect a service order.
@@ -50,10 +51,11 @@ impl Api {
         tenant: TenantId,
         name: &str,
         posted: v1::Posted,
+        no_wait: bool,
         deadline: Instant,
     ) -> Result<v1::Posted, Status> {
         let id = convert::service_order_id("name", name).map_err(refused)?.order();
-        Box::pin(self.await_order(tenant, id, is_collected, posted, deadline)).await
+        Box::pin(self.await_order(tenant, id, is_collected, posted, no_wait, deadline)).await
     }
 
     /// The outcome of a customer's key as its call would give it.
@@ -87,17 +89,29 @@ impl Api {
         id: OrderId,
         result: fn(&Order, Time) -> Option<bool>,
         posted: v1::Posted,
+        no_wait: bool,
         deadline: Instant,
     ) -> Result<v1::Posted, Status> {
+        // The request is in the log, so a failed read leaves its result unknown.
+        let look = || async move {
+            let read = self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await;
+            read.ok().and_then(|(order, now, _)| result(&order, now))
+        };
+        if no_wait {
+            let has_failed = posted.replayed && look().await == Some(false);
+            return if has_failed {
+                Err(status::rejected(declined(id, &posted)))
+            } else {
+                Ok(posted)
+            };
+        }
         for pause in PAUSES.build() {
             let is_draining = *self.draining.borrow();
             if is_draining || deadline.saturating_duration_since(Instant::now()) <= pause {
                 break;
             }
             sleep(pause).await;
-            // The request is in the log, so a failed read leaves its result unknown.
-            let read = self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await;
-            match read.ok().and_then(|(order, now, _)| result(&order, now)) {
+            match look().await {
                 Some(true) => return Ok(posted),
                 Some(false) => return Err(status::rejected(declined(id, &posted))),
                 None => {}
@@ -130,7 +144,8 @@ fn declined(order: OrderId, posted: &v1::Posted) -> v1::Rejected {
     v1::Rejected {
         code: Rejection::PaymentDeclined.code().to_owned(),
         message: format!("the payment of {id} was declined or returned"),
-        metadata: [("payment".to_owned(), id)].into(),
+        metadata: [("payment".to_owned(), id), ("transfer".to_owned(), posted.transfer.clone())]
+            .into(),
         replayed: posted.replayed,
     }
 }

@@ -43,11 +43,11 @@ impl Api {
         if let Some(payer) = local.pay.payer.filter(|_| asked.is_within_limits) {
             Box::pin(self.ensure_customer(grant, &asked.idempotency_key, payer, &caller)).await?;
         }
-        let waits = !asked.from_card.is_empty() && !asked.no_wait;
-        let (payer, deadline) = (local.pay.payer.filter(|_| waits), caller.deadline);
+        let has_card = !asked.from_card.is_empty();
+        let (payer, deadline) = (local.pay.payer.filter(|_| has_card), caller.deadline);
         let posted = self.writer.send_envelope(local, on, caller).await?;
         let Some(payer) = payer else { return Ok(posted) };
-        Ok(self.await_card(grant.tenant, payer, posted, deadline).await?)
+        Ok(self.await_card(grant.tenant, payer, posted, asked.no_wait, deadline).await?)
     }
 }
 

@@ -88,10 +88,10 @@ impl Api {
         let new = new_payment(asked, grant.context(), self.tariff).map_err(refused)?;
         let (payer, deadline) = (new.payer, caller.deadline);
         let posted = self.make_payment(grant, &asked.idempotency_key, new, caller).await?;
-        if asked.from_card.is_empty() || asked.no_wait {
+        if asked.from_card.is_empty() {
             return Ok(posted);
         }
-        self.await_card(grant.tenant, payer, posted, deadline).await
+        self.await_card(grant.tenant, payer, posted, asked.no_wait, deadline).await
     }
 
     /// Makes a payment from a wallet, a card or a credit line.

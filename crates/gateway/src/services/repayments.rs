@@ -43,10 +43,10 @@ impl Api {
             Some(payer) => Sign::Created(vec![derived_repayment(tenant, key, payer)]),
             None => Sign::RepaidBoundCard,
         };
-        let (waits, deadline) = (!asked.from_card.is_empty() && !asked.no_wait, caller.deadline);
+        let (has_card, deadline) = (!asked.from_card.is_empty(), caller.deadline);
         let posted = self.writer.make_and_pay_once(new, sign, caller).await?;
-        let Some(payer) = bound_payer.filter(|_| waits) else { return Ok(posted) };
-        self.await_card(tenant, payer, posted, deadline).await
+        let Some(payer) = bound_payer.filter(|_| has_card) else { return Ok(posted) };
+        self.await_card(tenant, payer, posted, asked.no_wait, deadline).await
     }
 
     pub(crate) async fn top_up(
@@ -57,10 +57,10 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         let intent = grant.read(asked).map_err(refused)?;
         self.router.take_turn(grant.tenant, crate::priority::of(&intent.request.command)).await?;
-        let (payer, deadline) = (intent.payer.filter(|_| !asked.no_wait), caller.deadline);
+        let (payer, deadline) = (intent.payer, caller.deadline);
         let posted = self.writer.write(Ok(intent), caller).await?;
         let Some(payer) = payer else { return Ok(posted) };
-        self.await_card(grant.tenant, payer, posted, deadline).await
+        self.await_card(grant.tenant, payer, posted, asked.no_wait, deadline).await
     }
 
     /// Records a bank's result that the operator obtained manually.

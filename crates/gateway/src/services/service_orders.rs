@@ -272,10 +272,9 @@ impl ServiceOrders for Api {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
         let deadline = caller.deadline;
         let posted = self.writer.write(grant.read(asked), caller).await?;
-        if asked.no_wait {
-            return Ok(Response::new(posted));
-        }
-        self.await_collection(grant.tenant, &asked.name, posted, deadline).await.map(Response::new)
+        self.await_collection(grant.tenant, &asked.name, posted, asked.no_wait, deadline)
+            .await
+            .map(Response::new)
     }
 
     async fn pay_service_order(
@@ -286,11 +285,13 @@ impl ServiceOrders for Api {
         let deadline = caller.deadline;
         let paid = self.pay_by_hand(&grant, &asked, caller).await?;
         // The ledger itself waits for the wallet and for credit.
-        if asked.no_wait || !asked.source.contains("card_") {
+        if !asked.source.contains("card_") {
             return Ok(paid);
         }
         let posted = paid.into_inner();
-        self.await_collection(grant.tenant, &asked.name, posted, deadline).await.map(Response::new)
+        self.await_collection(grant.tenant, &asked.name, posted, asked.no_wait, deadline)
+            .await
+            .map(Response::new)
     }
 
     async fn get_service_order(

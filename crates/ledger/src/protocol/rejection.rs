@@ -639,7 +639,7 @@ generate::rejections! {
         TooManyServiceOrders,
         #[code("PAYMENT_DECLINED", 292, PRECONDITION)]
         #[error("the payment was declined")]
-        #[action("Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore.")]
+        #[action("Pay from another source, with a new idempotency key.")]
         PaymentDeclined,
         #[code("CREDIT_PRODUCT_NOT_FOUND", 200, NOT_FOUND)]
         #[error("no such credit product is in force")]

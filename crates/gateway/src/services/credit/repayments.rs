@@ -19,7 +19,8 @@ const WAITS_AT_ONCE: usize = 256;
 pub(super) trait Repayment {
     /// The line or the plan.
     fn name(&self) -> &str;
-    fn awaits_card(&self) -> bool;
+    fn has_card(&self) -> bool;
+    fn no_wait(&self) -> bool;
 }
 
 macro_rules! repayments {
@@ -29,8 +30,12 @@ macro_rules! repayments {
                 &self.name
             }
 
-            fn awaits_card(&self) -> bool {
-                !self.card.is_empty() && !self.no_wait
+            fn has_card(&self) -> bool {
+                !self.card.is_empty()
+            }
+
+            fn no_wait(&self) -> bool {
+                self.no_wait
             }
         }
     )+};
@@ -43,8 +48,11 @@ repayments!(
     PayOffCreditRequest
 );
 
-/// The line of a batch's operation, if its answer waits for a card.
-pub(super) fn awaited_line(grant: &Grant, operation: &v1::CreditOperation) -> Option<LineId> {
+/// The line of a batch's operation and its `no_wait`, if it debits a card.
+pub(super) fn awaited_line(
+    grant: &Grant,
+    operation: &v1::CreditOperation,
+) -> Option<(LineId, bool)> {
     let repayment: &dyn Repayment = match operation.request.as_ref()? {
         Operation::Repay(it) => it,
         Operation::Settle(it) => it,
@@ -52,7 +60,8 @@ pub(super) fn awaited_line(grant: &Grant, operation: &v1::CreditOperation) -> Op
         Operation::PayOff(it) => it,
         _ => return None,
     };
-    repayment.awaits_card().then(|| LineId::within(repayment.name(), grant.context()).ok())?
+    let line = repayment.has_card().then(|| LineId::within(repayment.name(), grant.context()))?;
+    Some((line.ok()?, repayment.no_wait()))
 }
 
 impl Api {
@@ -64,8 +73,10 @@ impl Api {
     ) -> Reply<v1::Posted> {
         let deadline = caller.deadline;
         let (mut posted, line) = self.write_line(grant, asked, asked.name(), "", caller).await?;
-        if asked.awaits_card() {
-            posted = self.await_card(grant.tenant, line.account, posted, deadline).await?;
+        if asked.has_card() {
+            posted = self
+                .await_card(grant.tenant, line.account, posted, asked.no_wait(), deadline)
+                .await?;
         }
         Ok(with_activity(posted, &line))
     }
@@ -74,18 +85,20 @@ impl Api {
     pub(super) async fn await_cards(
         &self,
         grant: &Grant,
-        lines: Vec<Option<LineId>>,
+        lines: Vec<Option<(LineId, bool)>>,
         outcomes: &mut [v1::Outcome],
         deadline: Instant,
     ) {
         let mut waits = Vec::new();
         for (line, outcome) in lines.into_iter().zip(outcomes) {
-            let (Some(line), Some(Outcome::Posted(posted))) = (line, &outcome.result) else {
+            let (Some((line, no_wait)), Some(Outcome::Posted(posted))) = (line, &outcome.result)
+            else {
                 continue;
             };
             let posted = posted.clone();
             waits.push(async move {
-                let paid = self.await_card(grant.tenant, line.account, posted, deadline).await;
+                let paid =
+                    self.await_card(grant.tenant, line.account, posted, no_wait, deadline).await;
                 if let Err(why) = paid {
                     *outcome = v1::Outcome::from(&why);
                 }

@@ -198,7 +198,10 @@ fn names_ended_credential(old: &Exchange, new: &Exchange) -> bool {
 /// How a new answer differs from an old one. A rejection's wording may change; its code may not.
 fn differences((old, new): (&Exchange, &Exchange)) -> Vec<String> {
     let place = format!("{} {}", old.request.path, old.request.key.as_deref().unwrap_or(""));
-    if names_ended_credential(old, new) {
+    // Old releases answered a card's debit before its bank declined.
+    let is_declined =
+        old.request.body.get("from_card").is_some() && new.answer["code"] == "PAYMENT_DECLINED";
+    if is_declined || names_ended_credential(old, new) {
         Vec::new()
     } else if old.status != new.status {
         vec![format!("{place}: status {} became {}: {}", old.status, new.status, new.answer)]

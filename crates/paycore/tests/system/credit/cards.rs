@@ -93,12 +93,11 @@ fn declined_debits_are_errors_of_the_api(scene: &Scene) {
         (format!("{me}/credit-lines/pay-later:repay"), json!({"amount": amount, "card": card})),
         ("envelopes".to_owned(), envelope),
     ] {
-        for _ in ["first", "retry"] {
+        for no_wait in [false, false, true] {
+            body["no_wait"] = json!(no_wait);
             let (status, problem) = send(scene, &path, &path, &body);
             assert_eq!((status, &problem["code"]), (422, &json!("PAYMENT_DECLINED")), "{path}");
         }
-        body["no_wait"] = json!(true);
-        assert_eq!(send(scene, &path, &path, &body).1["replayed"], true, "{path}");
     }
     let card = card.as_str().unwrap().rsplit('/').next().unwrap().parse().ok();
     let line = LineId::pay_later(BORROWER.parse().unwrap());

@@ -75,7 +75,8 @@ impl<'a> Case<'a> {
             // The last three digits are the slot.
             let slot = if party == "far" { "f00" } else { "001" };
             let id = format!("acc_01920000000070008000{:04x}{number}0000{slot}", self.tenant);
-            let open = "currency_code: 'CNY' opening_balance ¥900000";
+            let mark = if party == "m" { " metadata { key:'merchant' value:'true' }" } else { "" };
+            let open = format!("currency_code: 'CNY' opening_balance ¥900000{mark}");
             self.step(to, &format!("{party} = OpenAccount account: '{id}' {open}"), "")?;
         }
         self.steps(to, &row.earlier)
