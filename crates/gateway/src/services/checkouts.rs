@@ -54,7 +54,7 @@ impl Api {
             && self.reads.known(grant.context())?.is_on(Setting::RetireClosedWallets, grant.tenant)
             && self.reads.is_paid_out(&account, deadline).await?;
         let record = self.customer_record(grant.tenant, id, deadline).await?;
-        Ok(show_payee(grant, &account, record.as_ref().filter(|_| !is_hidden)))
+        Ok(show_payee(self, grant, &account, record.as_ref().filter(|_| !is_hidden)))
     }
 
     async fn payee_by_handle(
@@ -71,7 +71,7 @@ impl Api {
         // While a handle changes, both entries name the wallet, and its record decides.
         let is_found = record.as_ref().and_then(Body::handle) == Some(handle)
             && !(account.closed && is_stranger(grant, id));
-        Ok(is_found.then(|| show_payee(grant, &account, record.as_ref())))
+        Ok(is_found.then(|| show_payee(self, grant, &account, record.as_ref())))
     }
 }
 
@@ -79,9 +79,10 @@ fn is_stranger(grant: &Grant, account: AccountId) -> bool {
     grant.token_kind().is_some() && !grant.owns(&account_name(account))
 }
 
-fn show_payee(grant: &Grant, account: &Account, record: Option<&Body>) -> v1::Payee {
+fn show_payee(api: &Api, grant: &Grant, account: &Account, record: Option<&Body>) -> v1::Payee {
+    let cut_off = api.follower.known().credential_cut_off(grant.tenant);
     let Profile { display_name, return_url } =
-        record.map(Body::profile).cloned().unwrap_or_default();
+        record.map(|it| it.profile(cut_off)).unwrap_or_default();
     let handle = record.and_then(Body::handle).filter(|_| !is_stranger(grant, account.id));
     v1::Payee {
         account: account_name(account.id),

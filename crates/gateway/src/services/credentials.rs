@@ -114,7 +114,8 @@ impl Api {
             Err(status) if status.code() == Code::NotFound => false,
             Err(status) => return Err(status),
         };
-        if (has_endpoint || !record.profile().return_url.is_empty())
+        let cut_off = self.follower.known().credential_cut_off(grant.tenant);
+        if (has_endpoint || !record.profile(cut_off).return_url.is_empty())
             && self.reads.has(Feature::LeakedKeys, &[account.slot()], deadline).await?
         {
             let why = format!(

@@ -112,9 +112,8 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
     let table = std::fs::read_to_string("tests/system/erasure.txt").unwrap();
     let mut erased = customer(&cluster, &table, ERASED, "1990-05-17");
     let mut kept = customer(&cluster, &table, KEPT, "1985-01-02");
-    for wanted in [ERASED.as_bytes(), ERASED_BIRTH_DATE] {
-        assert!(!files_with(&cluster.data(1), wanted).is_empty());
-    }
+    let is_stored = |wanted: &[u8]| !files_with(&cluster.data(1), wanted).is_empty();
+    assert!(is_stored(ERASED.as_bytes()) && is_stored(ERASED_BIRTH_DATE));
     cluster.json("export tables --format csv");
     assert!(!files_with(&home.join("tables"), ERASED.as_bytes()).is_empty());
     cluster.json("clock advance 3d");

@@ -182,6 +182,7 @@ impl AccessAction {
                 if let Some(url) = return_url {
                     check_length(&url, RETURN_URL_BYTES_MAX)?;
                     profile.return_url = url;
+                    body.return_url_set_at = if cut_off > Time(0) { now } else { Time(0) };
                 }
                 Ok(body.step().report(EventKind::CustomerChanged.to(account)))
             }
@@ -234,8 +235,13 @@ impl Body {
         self.access.credentials.iter().filter(move |one| one.is_valid(now))
     }
 
+    /// A return address from before the tenant's cut-off may be a thief's, and is left out.
     #[must_use]
-    pub const fn profile(&self) -> &Profile {
-        &self.access.profile
+    pub fn profile(&self, cut_off: Time) -> Profile {
+        let mut profile = self.access.profile.clone();
+        if self.return_url_set_at < cut_off {
+            profile.return_url.clear();
+        }
+        profile
     }
 }

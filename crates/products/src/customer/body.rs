@@ -72,6 +72,8 @@ pub struct Body {
     pub(super) preferred_sources: Vec<Source>,
     pub(super) consents: Vec<wallet::Consented>,
     pub(super) access: access::Access,
+    /// When the return address was set. 0 if its tenant had no cut-off then.
+    pub(super) return_url_set_at: Time,
     pub(super) card_funding: BTreeMap<CardId, CardFunding>,
     /// The unbound cards that were marked as another person's, oldest first.
     pub(super) unbound_marks: Vec<cards::Mark>,
@@ -111,6 +113,7 @@ impl Body {
             preferred_sources: Vec::new(),
             consents: Vec::new(),
             access: access::Access::default(),
+            return_url_set_at: Time(0),
             card_funding: BTreeMap::new(),
             unbound_marks: Vec::new(),
             findings: Findings::default(),

@@ -96,6 +96,7 @@ fn a_revoked_api_key_keeps_or_ends_credentials_as_told(site: &Site, mut script: 
     }
     let mut step = |step: &str| script.step(step).unwrap();
     let endpoints = ["endpoint", "$shop/endpoint"];
+    step(r#"as $issuer $shop/payee:set {"return_url": "https://127.0.0.1:9/thief"}"#);
     for (number, endpoint) in endpoints.iter().enumerate() {
         step(&format!(r#"as $issuer {endpoint}:set {{"url": "http://127.0.0.1:9/"}}"#));
         step(&format!("$stolen_{number}/sealing_keys/0 = as $issuer {endpoint}/secret"));
@@ -112,6 +113,9 @@ fn a_revoked_api_key_keeps_or_ends_credentials_as_told(site: &Site, mut script: 
     step("as $leaked !UNAUTHENTICATED $shop");
     step("as $session !UNAUTHENTICATED $me");
     step("$shop/credentials !> cred_");
+    step("$shop/payee !> thief");
+    step(r#"$shop/payee:set {"return_url": "https://127.0.0.1:9/own"}"#);
+    step("$shop/payee -> /own");
     step("$merchant = $shop/merchant-keys {}");
     step("as $merchant $shop");
     for (number, endpoint) in endpoints.iter().enumerate() {
