@@ -1,5 +1,6 @@
 //! `paycore session`, `paycore merchant-key` and `paycore credential`: credentials that are bound to one account.
 
+use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
 use app::exit::Failure;
@@ -29,7 +30,8 @@ enum SessionCommand {
     /// Create a customer session and print its secret
     ///
     /// The session can do what the wallet's owner may do, and nothing else. It lasts 30 minutes by default, and at most
-    /// 24 hours. Its name and the address that opens the wallet go to standard error.
+    /// 24 hours. Its name goes to standard error. The address that opens the wallet has the secret, so it is shown only on a
+    /// terminal and in JSON.
     #[command(after_help = "Example:\n  paycore session create acc_mei --ttl 2h --label Phone")]
     Create {
         #[command(flatten)]
@@ -176,7 +178,8 @@ fn create(
     let Credential { name, expire_time, .. } = issued.credential.unwrap_or_default();
     let until = expire_time.map_or_else(|| "it is revoked".to_owned(), |at| when(Some(&at)));
     screen.say(format_args!("{name} is valid until {until}"));
-    if !issued.wallet_url.is_empty() {
+    // The address has the secret, and a script's standard error ends in a log.
+    if !issued.wallet_url.is_empty() && io::stderr().is_terminal() {
         screen.say(format_args!("open the wallet at {}", issued.wallet_url));
     }
     Ok(())

@@ -53,6 +53,8 @@ fn the_demos_customers_use_sessions_and_its_shop_a_merchant_key() {
 fn a_session(demo: &Cluster) {
     let session = demo.json("session create acc_jun --ttl 1h --label Phone");
     let key = session["secret"].as_str().unwrap();
+    let (_, secret, said) = demo.run("session create acc_mei");
+    assert!(said.contains("is valid until") && !said.contains(secret.trim()), "{said}");
     let run = |words: &str| demo.run(&format!("{words} --api-key {key}"));
     for (words, text) in [
         ("payee show acc_teahouse", "Teahouse"),
