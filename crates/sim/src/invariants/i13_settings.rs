@@ -104,6 +104,7 @@ fn of_customer(action: Action) -> Option<EventKind> {
         | Action::Limit(_)
         | Action::Identify(_)
         | Action::IdentifyAs(..)
+        | Action::Service(customer::ServiceAction::Prefer(_))
         | Action::Attest(..) => Some(EventKind::CustomerChanged),
         Action::Card(products::customer::CardAction::SetPlan(plan)) => {
             Some(EventKind::CardChanged { card: plan.card })
