@@ -163,7 +163,7 @@ fn a_decision_names_one_of_several_applications(scene: &Scene) {
     scene.fails(decide, "add --product");
     scene.json(&format!("{decide} --product cash-loan"));
     let lines = scene.json("credit list --account applicant");
-    assert_eq!(lines["data"][0]["product"], "cash-loan");
+    assert!(lines["data"][0]["name"].as_str().unwrap().ends_with("/cash-loan"), "{lines}");
     assert_eq!(lines["data"].as_array().unwrap().len(), 1);
 }
 
