@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use ledger::TenantId;
 use prost::Message;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
-use wire::convert::Refusal;
+use wire::convert::{HEADER_ALIASES_MAX, Refusal};
 use wire::limits::{BATCH_REQUESTS_MAX, DEADLINE_DEFAULT, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 use wire::status;
@@ -208,23 +209,40 @@ impl Client {
         if let Err(refused) = check_size(requests.len(), message.encoded_len()) {
             return vec![Err(refused); requests.len()];
         }
-        let part = |places: &[usize]| {
-            Call::of(&batch(places.iter().filter_map(|place| requests.get(*place))))
-        };
         if let Err(refusals) = self.unanswered.check(&requests) {
             return refusals.into_iter().map(Err).collect();
         }
         let mut watch = self.unanswered.watch(requests);
-        let results = self.write_each(requests.len(), part, |answer| answer.outcomes).await;
+        let (mut parts, mut sends) = (vec![(requests, message)], Vec::new());
+        // A call can name only so many aliases, and each must be checked for a move.
+        while let Some((part, message)) = parts.pop() {
+            if part.len() > 1 && self.resolved.named_by(&message).len() > HEADER_ALIASES_MAX {
+                let (first, second) = part.split_at(part.len() / 2);
+                parts.push((second, batch(second.iter())));
+                parts.push((first, batch(first.iter())));
+            } else {
+                sends.push(self.write_batch(part));
+            }
+        }
+        let results: Vec<_> = join_all(sends).await.into_iter().flatten().collect();
         watch.end(&results);
         results
+    }
+
+    async fn write_batch(&self, requests: &[Request]) -> Vec<Result<Posted, Error>> {
+        let part = |places: &[usize]| {
+            Call::of(&batch(places.iter().filter_map(|place| requests.get(*place))))
+        };
+        self.write_each(requests.len(), part, |answer| answer.outcomes).await
     }
 
     /// Opens a session: a stream that can have many frames of requests in flight.
     #[must_use]
     pub fn session(&self) -> Session {
         let (dial, unanswered) = (AnyGateway::of(self.clone()), Arc::clone(&self.unanswered));
-        Session::start(dial, AnyGateway::destination, self.timeout, unanswered)
+        let mut session = Session::start(dial, AnyGateway::destination, self.timeout, unanswered);
+        session.resolved = Arc::clone(&self.resolved);
+        session
     }
 
     /// The channel to the gateway at a position, with this client's credentials. It checks no request's additions.

@@ -37,17 +37,29 @@ impl ResolvedAliases {
 
     /// The header for a request, if it has the id of such an account in any field.
     pub(crate) fn header_for(&self, request: &impl Message) -> Option<AsciiMetadataValue> {
-        let generations = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        if generations.iter().all(BTreeMap::is_empty) {
+        let named = self.named_by(request);
+        if named.is_empty() {
             return None;
+        }
+        aliases_header(named.iter().map(|(alias, account)| (alias.as_str(), *account)))
+    }
+
+    /// The aliases of the accounts in a request, each once and in their order there.
+    pub(crate) fn named_by(&self, request: &impl Message) -> Vec<(String, AccountId)> {
+        let generations = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let mut named = Vec::new();
+        if generations.iter().all(BTreeMap::is_empty) {
+            return named;
         }
         let (bytes, mut seen) = (request.encode_to_vec(), BTreeSet::new());
         let ids = bytes.windows(ID_BYTES).filter(|text| text.starts_with(b"acc_"));
-        let accounts = ids.filter_map(|id| account_id("", str::from_utf8(id).ok()?).ok());
-        let pairs = accounts.flat_map(|account| {
-            let aliases = generations.iter().filter_map(move |it| it.get(&account)).flatten();
-            aliases.map(move |alias| (alias.as_str(), account))
-        });
-        aliases_header(pairs.filter(|pair| seen.insert(*pair)))
+        for account in ids.filter_map(|id| account_id("", str::from_utf8(id).ok()?).ok()) {
+            for alias in generations.iter().filter_map(|it| it.get(&account)).flatten() {
+                if seen.insert((alias, account)) {
+                    named.push((alias.clone(), account));
+                }
+            }
+        }
+        named
     }
 }

@@ -24,6 +24,7 @@ use runtime::{Instant, sleep, sleep_until, timeout};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tonic::Status;
 use wire::additions::Additions;
+use wire::convert::Refusal;
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
 use crate::client::check_size;
@@ -33,6 +34,7 @@ use crate::error::Error;
 use crate::posted::Posted;
 use crate::read_batch::{ReadRequest, ReadResult, check_count};
 use crate::request::Request;
+use crate::resolved_aliases::ResolvedAliases;
 use crate::retry::Pauses;
 use crate::unanswered::{Unanswered, Watch};
 
@@ -64,6 +66,7 @@ pub struct Session {
     room: Arc<Semaphore>,
     timeout: Duration,
     unanswered: Arc<Unanswered>,
+    pub(crate) resolved: Arc<ResolvedAliases>,
 }
 
 /// A frame in flight. Resolves to one result per request, in order.
@@ -136,14 +139,21 @@ impl Session {
         let (frames, incoming) = mpsc::channel(FRAMES_WAITING_MAX);
         let driver = Driver { incoming, is_open: true, unanswered: BTreeMap::new(), next_id: 0 };
         let _goes_on = runtime::spawn(driver.run(dial, destination));
-        Self { frames, room: Arc::new(Semaphore::new(REQUESTS_MAX)), timeout, unanswered }
+        Self {
+            frames,
+            room: Arc::new(Semaphore::new(REQUESTS_MAX)),
+            timeout,
+            unanswered,
+            resolved: Arc::default(),
+        }
     }
 
     /// Queues a frame of 1 to 8,192 requests, waiting for capacity if necessary. Await the returned [`Pending`] for the
     /// results. Frames may complete in any order. If the gateways are too old for one request, the frame is not sent.
     ///
     /// # Errors
-    /// [`Error::Refused`] if the frame is empty, has too many requests, or exceeds 4 MiB.
+    /// [`Error::Refused`] if the frame is empty, has too many requests, exceeds 4 MiB, or names an account that
+    /// [`crate::Client::alias`] has looked up.
     pub async fn send(&self, requests: &[Request]) -> Result<Pending, Error> {
         self.send_frame(requests, None).await
     }
@@ -192,6 +202,13 @@ impl Session {
         };
         // An oversized frame would end the stream for all other frames too.
         check_size(count, message.encoded_len())?;
+        if let Some((alias, _)) = self.resolved.named_by(&message).first() {
+            let why = format!(
+                "one has the account of {alias}, and a frame cannot be checked for a move of that alias; \
+                 use `send_batch`, or store the id with each key and look aliases up with `alias_state`"
+            );
+            return Err(Error::of_status(&wire::status::refusal(&Refusal::field("requests", why))));
+        }
         let (sender, results) = oneshot::channel();
         let message = Arc::new(message);
         if let Err(refusals) = self.unanswered.check(&message) {

@@ -133,6 +133,8 @@ async fn the_sdk_pays_once_from_an_alias_that_it_has_looked_up() {
         let lin = sdk.alias("acc_lin").await.unwrap();
         let invoice = client::Request::transfer(lin, payee, price).with_key("invoice");
         assert_eq!(sdk.send(&invoice).await.unwrap().replayed, is_replay);
+        let refused = sdk.session().send(std::slice::from_ref(&invoice)).await.unwrap_err();
+        assert_eq!(refused.code(), Some("INVALID_FIELD"));
         let key = format!("delete-{payer}");
         assert_eq!(http.post("/v1/aliases/acc_lin:delete", &key, &json!({})).await.status, 200);
     }
