@@ -34,6 +34,9 @@ const WITHOUT_JSON: [&str; 10] = [
 /// A new cluster is at the newest level, so this command cannot succeed there. It prints the same type as `tenants put`.
 const CANNOT_SUCCEED: &str = "directory raise-level";
 
+/// Released commands that now need an amount or `--all`. Their arguments have no pin, but their JSON has.
+const WITH_NEW_ARGUMENTS: [&str; 3] = ["credit refund", "credit waive", "service-order return"];
+
 /// Read at run time, so that a recording sees the commands that it has just pinned.
 static COMMANDS: LazyLock<String> = LazyLock::new(|| pins::read("cli.txt"));
 
@@ -41,7 +44,7 @@ static COMMANDS: LazyLock<String> = LazyLock::new(|| pins::read("cli.txt"));
 fn released_commands() -> impl Iterator<Item = &'static str> {
     let lines = COMMANDS.lines().filter_map(|line| line.strip_prefix("paycore ")?.split_once(": "));
     let commands = lines.filter(|(_, facts)| facts.split("; ").any(|fact| fact == "command"));
-    commands.map(|(command, _)| command)
+    commands.map(|(command, _)| command).chain(WITH_NEW_ARGUMENTS)
 }
 
 /// A script that stops running a pinned command fails its own check, so it is enough that the pins name every command.

@@ -161,7 +161,7 @@ fn cards(cli: &mut Recorder) {
     cli.run("card label acc_lin spare travel");
     cli.run("card level acc_lin 5");
     cli.run("card limit acc_lin 50000.00");
-    cli.run("card identity acc_lin --class 2 --name-checked");
+    cli.run("card identity acc_lin --class 2 --name-checked --face-checked");
     cli.run("card bill acc_lin salary");
     cli.run("card autopay acc_lin salary --day 8 --amount 1.00 --or-card travel");
     cli.run("card list acc_lin");
