@@ -233,6 +233,14 @@ pub(crate) fn compare(place: &str, old: &Value, new: &Value) -> Vec<String> {
         {
             Vec::new()
         }
+        // From level 6, the recorded customer's unverified card pays only once it is listed.
+        (Value::Array(old), Value::Array(new))
+            if place.ends_with("/funding-order .sources")
+                && *new == ["wallet", "credit"]
+                && old.starts_with(new) =>
+        {
+            Vec::new()
+        }
         (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
             let items = old.iter().zip(new).enumerate();
             items
