@@ -114,7 +114,7 @@ fn declined_debits_are_errors_of_the_api(scene: &Scene) {
 
 fn a_silent_bank_leaves_the_outcome_unknown(scene: &Scene) {
     let pay = "pay me shop 1.00 --currency CNY --card salary --idempotency-key silent";
-    scene.fails(&format!("{pay} --timeout 500ms"), "is under way");
+    scene.fails(&format!("{pay} --timeout 2s"), "OUTCOME_UNKNOWN");
     assert_eq!(scene.json(&format!("{pay} --no-wait"))["replayed"], true);
     let _bank = scene.bank("");
     scene.json("clock advance 1m");
