@@ -234,7 +234,7 @@ const (
 	CodeScoreRefused = "SCORE_REFUSED"
 	// Finish or cancel one of the customer's orders first.
 	CodeTooManyServiceOrders = "TOO_MANY_SERVICE_ORDERS"
-	// Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore.
+	// Pay from another source, with a new idempotency key.
 	CodePaymentDeclined = "PAYMENT_DECLINED"
 	// Use pay-later or cash-loan, or publish the table credit.NAME and wait until it takes effect.
 	CodeCreditProductNotFound = "CREDIT_PRODUCT_NOT_FOUND"
@@ -402,8 +402,6 @@ const (
 	CodeScheduleConflict = "SCHEDULE_CONFLICT"
 	// Read the line's cases. If a second one is meant, send another amount or wait until `until`, with a new idempotency key.
 	CodeCorrectionRepeated = "CORRECTION_REPEATED"
-	// Wait until `until`, then use a new idempotency key.
-	CodeTooManyCorrections = "TOO_MANY_CORRECTIONS"
 	// Uphold or reject the line's disputes, then use a new idempotency key.
 	CodeDisputeOpen = "DISPUTE_OPEN"
 	// Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key.
@@ -422,6 +420,8 @@ const (
 	CodeSeveralFreezes = "SEVERAL_FREEZES"
 	// Lift one, or send the `reference` of one to change its scope. Use a new idempotency key.
 	CodeTooManyFreezes = "TOO_MANY_FREEZES"
+	// Wait until `until`, then use a new idempotency key.
+	CodeTooManyCorrections = "TOO_MANY_CORRECTIONS"
 	// The legs in `paid_legs` are paid, and those in `returned_legs` came back. Fix the cause, then send only the returned legs, with a new idempotency key.
 	CodePartlyPaid = "PARTLY_PAID"
 	// Correct the fields listed in the error and send the request again.
@@ -744,7 +744,6 @@ var catalogue = map[string]entry{
 	CodePaymentInProgress:      {rejected, 0},
 	CodeScheduleConflict:       {rejected, 0},
 	CodeCorrectionRepeated:     {rejected, 0},
-	CodeTooManyCorrections:     {rejected, 0},
 	CodeDisputeOpen:            {rejected, 0},
 	CodeRotationInProgress:     {rejected, 0},
 	CodeHeaderOmitted:          {rejected, 0},
@@ -754,6 +753,7 @@ var catalogue = map[string]entry{
 	CodeTableChanged:           {rejected, 0},
 	CodeSeveralFreezes:         {rejected, 0},
 	CodeTooManyFreezes:         {rejected, 0},
+	CodeTooManyCorrections:     {rejected, 0},
 	CodePartlyPaid:             {rejected, 0},
 	CodeInvalidField:           {refused, 0},
 	CodeMissingKey:             {refused, 0},

@@ -278,7 +278,7 @@ type CreateRepaymentRequest struct {
 	// The payer: `accounts/acc_…`.
 	PayerAccount string `protobuf:"bytes,2,opt,name=payer_account,json=payerAccount,proto3" json:"payer_account,omitempty"`
 	// The card to repay: a bound card, `accounts/acc_…/cards/card_…`, or any card as `banks/BANK/cards/TOKEN`. TOKEN is
-	// the bank's token, never the card number. The second form bypasses customer limits and fees, and requires an
+	// the bank's token, and a card number is refused. The second form bypasses customer limits and fees, and requires an
 	// operator key.
 	Card string `protobuf:"bytes,3,opt,name=card,proto3" json:"card,omitempty"`
 	// The amount, at most 50,000.00.

@@ -4951,7 +4951,7 @@ class CreateRepayment(TypedDict):
     card: str
     """
     The card to repay: a bound card, `accounts/acc_…/cards/card_…`, or any card as `banks/BANK/cards/TOKEN`. TOKEN is
-    the bank's token, never the card number. The second form bypasses customer limits and fees, and requires an
+    the bank's token, and a card number is refused. The second form bypasses customer limits and fees, and requires an
     operator key.
     """
     from_card: NotRequired[str]

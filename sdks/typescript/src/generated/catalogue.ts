@@ -406,7 +406,7 @@ export const ErrorCode = {
   PASSWORD_WRONG: "PASSWORD_WRONG",
   /** Pay from the wallet, or draw the amount first. A shop needs an account with none of these and the metadata `merchant=true`, or one with buckets. */
   PAYEE_NOT_MERCHANT: "PAYEE_NOT_MERCHANT",
-  /** Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore. */
+  /** Pay from another source, with a new idempotency key. */
   PAYMENT_DECLINED: "PAYMENT_DECLINED",
   /** Wait until that card payment has ended. If its bank declines, pay again with a new idempotency key. */
   PAYMENT_IN_PROGRESS: "PAYMENT_IN_PROGRESS",
