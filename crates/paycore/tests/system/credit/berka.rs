@@ -119,6 +119,9 @@ fn scene_before(nodes: u64, first: Date) -> Scene {
     scene.json(&format!(
         "tables publish credit.berka --effective {first}T00:00:00Z --file berka.json"
     ));
+    scene.json(&format!(
+        "tables publish limit_currencies --effective {first}T00:00:00Z --set scale_ppm.CZK=1000000"
+    ));
     scene
 }
 
