@@ -199,8 +199,9 @@ fn names_ended_credential(old: &Exchange, new: &Exchange) -> bool {
 fn differences((old, new): (&Exchange, &Exchange)) -> Vec<String> {
     let place = format!("{} {}", old.request.path, old.request.key.as_deref().unwrap_or(""));
     // Old releases answered a card's debit before its bank declined.
-    let is_declined =
-        old.request.body.get("from_card").is_some() && new.answer["code"] == "PAYMENT_DECLINED";
+    let debits_card = old.request.path.ends_with(":top-up")
+        || ["from_card", "card"].iter().any(|field| old.request.body.get(field).is_some());
+    let is_declined = debits_card && new.answer["code"] == "PAYMENT_DECLINED";
     if is_declined || names_ended_credential(old, new) {
         Vec::new()
     } else if old.status != new.status {

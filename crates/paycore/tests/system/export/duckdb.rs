@@ -33,10 +33,7 @@ fn real_data_the_sums_of_the_berka_import_equal_its_balances() {
     ));
     let out = run_recipe(&cluster, &cluster.endpoint);
     assert!(out.starts_with("10204 accounts agree"), "{out}");
-    assert!(
-        out.contains(&format!("('transfer', 'fin_order.tsv', {})", 2 * 6_471 * periods)),
-        "{out}"
-    );
+    assert!(out.contains(&format!("('transfer', 'berka', {})", 2 * 6_471 * periods)), "{out}");
 }
 
 #[test]
