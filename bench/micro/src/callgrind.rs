@@ -35,7 +35,6 @@ pub(crate) fn end_part(name: &str) {
 }
 
 /// Like [`end_part`], for a part that has another number of operations than the usual one.
-#[cfg(feature = "gateway")]
 pub(crate) fn end_part_of(name: &str, operations: usize) {
     end_part(&format!("{name} {operations}"));
 }

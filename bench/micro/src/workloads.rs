@@ -3,7 +3,7 @@
 use ledger::{AccountId, AccountKind, Command, Currency, OrderId, Request, Shards};
 use products::{Rate, envelope, merchant};
 
-use crate::callgrind::end_part;
+use crate::callgrind::{end_part, end_part_of};
 use crate::cluster::Cluster;
 use crate::festival;
 use crate::history::spill;
@@ -28,6 +28,7 @@ pub const WORKLOADS: &[(&str, fn())] = &[
     ("local", local_transfers),
     ("cross-shard", cross_shard_transfers),
     ("in-group", transfers_in_a_group),
+    ("busy-accounts", ten_transfers_for_each_account),
     ("claim", envelope_claims),
     ("send", festival::sends),
     ("share-of-3", || festival::claims(3)),
@@ -77,6 +78,18 @@ fn transfers_in_a_group() {
     cluster.submit_to_group(&(0..OPERATIONS).map(transfer).collect::<Vec<_>>());
     assert_eq!(cluster.tally.local, OPERATIONS);
     finish("in-group", cluster);
+}
+
+/// The same with enough payments for each account that its history is stored in runs, as under full batches.
+fn ten_transfers_for_each_account() {
+    let transfers: Vec<Request> = (0..10 * ACCOUNTS).map(transfer).collect();
+    let mut cluster = Cluster::new(16);
+    cluster.start_counting();
+    cluster.submit_to_group(&transfers);
+    end_part_of("busy-accounts/apply", transfers.len());
+    let records: u64 = cluster.groups.iter_mut().map(spill).sum();
+    assert!(records >= 30 * ACCOUNTS, "{records} records");
+    end_part_of("busy-accounts/history", transfers.len());
 }
 
 /// Every share of lucky envelopes. Creating and paying them is not counted.
