@@ -1,6 +1,7 @@
 """The calls that `bench/breadth` times, and the customers that make them."""
 
 import itertools
+import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
@@ -48,6 +49,7 @@ class Turn:
     world: World
     number: int
     made: str = ""
+    batch: list[str] = field(default_factory=list)
 
     def __post_init__(self) -> None:
         customers, shops = self.world.customers, self.world.shops
@@ -101,6 +103,17 @@ def listing(what: str, method: str, command: str) -> Call:
     return Call(f"list of {PAGE} {what}", method, lambda _: {"query": {"limit": PAGE}}, lambda _: f"{command} --limit {PAGE}")
 
 
+def batched(call: Call, label: str, before: tuple[Step, ...] = ()) -> Call:
+    """A batch of the call, each by another customer."""
+    operation = re.sub(r"(?<=.)([A-Z])", r"_\1", call.method).lower()
+
+    def request(turn: Turn) -> Request:
+        turns = (Turn(turn.world, turn.number * BATCH + place, made) for place, made in enumerate(turn.batch or [""] * BATCH))
+        return {"requests": [{operation: call.request(it)} for it in turns]}
+
+    return Call(f"{label} in a batch of {BATCH}", "SubmitBatch", request, before=before, items=BATCH)
+
+
 def this_month() -> Request:
     now = datetime.now(UTC).replace(microsecond=0)
     return {"since_time": (now - timedelta(days=30)).isoformat(), "until_time": (now + timedelta(days=1)).isoformat()}
@@ -146,6 +159,14 @@ ORDER = Call("create a service order", "CreateServiceOrder",
              lambda t: f"service-order create {t.world.service} N-{next(NUMBERS)} 1")
 CONFIRM = Call("confirm a service order", "ConfirmServiceOrder", lambda t: keyed(name=t.made, customer_account=t.wallet),
                lambda t: f"service-order confirm {t.made} {t.wallet}", (ORDER.step,))
+TOP_UP = Call("top up", "CreateTopUp", lambda t: keyed(card=t.customer.debit_card, amount=cny()),
+              lambda t: f"card top-up {t.wallet} {t.customer.debit_card.rpartition('/')[2]} 1")
+CHARGES = batched(CHARGE, "charge")
+PAYMENTS = batched(PAY, "payment of a charge", (CHARGES.step,))
+NUMBERED: Step = ("CreateCharge", lambda t: CHARGE.request(t) | {"out_trade_no": f"T-{t.number}"})
+SPARE: Step = ("OpenAccount", lambda _: keyed(currency_code="CNY"))
+FREEZE = Call("freeze an account", "FreezeAccount", lambda t: keyed(name=t.made, scope="debits", authority="risk", reference="R-1"), before=(SPARE,))
+CODE = Call("create a payment code", "CreatePaymentCode", lambda t: keyed(account=t.wallet))
 TAGGED: Step = ("Transfer", lambda t: keyed(**leg(t.wallet, t.friend), metadata={"order": str(t.number)}))
 
 # These give each list one more row.
@@ -155,7 +176,12 @@ CALLS = [
     TRANSFER,
     Call("transfer with a memo", "Transfer", lambda t: keyed(**leg(t.wallet, t.friend), memo="Rent"),
          lambda t: f"transfer {t.wallet} {t.friend} 1 --currency CNY --memo Rent"),
-    Call(f"transfer in a batch of {BATCH}", "SubmitBatch", lambda t: {"requests": [{"transfer": TRANSFER.request(t)} for _ in range(BATCH)]}, items=BATCH),
+    batched(TRANSFER, "transfer"),
+    batched(REPAYMENT, "repayment"),
+    batched(TOP_UP, "top-up"),
+    CHARGES,
+    PAYMENTS,
+    batched(REFUND, "refund", (CHARGES.step, PAYMENTS.step)),
     Call(f"row in an import of {ROWS}", "", own, import_file, items=ROWS, is_heavy=True),
     Call("open an account", "OpenAccount", lambda _: keyed(currency_code="CNY"), lambda _: "account open --currency CNY"),
     Call("transfer with two legs", "MultiTransfer", lambda t: keyed(initiator_account=t.wallet, currency_code="CNY", legs=[
@@ -180,8 +206,7 @@ CALLS = [
     Call("accept an offer", "AcceptOffer", lambda t: keyed(name=t.made, receiver_account=t.friend), lambda t: f"offer accept {t.made} {t.friend}",
          (OFFER.step,)),
     REPAYMENT,
-    Call("top up", "CreateTopUp", lambda t: keyed(card=t.customer.debit_card, amount=cny()),
-         lambda t: f"card top-up {t.wallet} {t.customer.debit_card.rpartition('/')[2]} 1"),
+    TOP_UP,
     Call("withdraw", "CreateWithdrawal", lambda t: keyed(card=t.customer.debit_card, amount=cny()),
          lambda t: f"card withdraw {t.wallet} {t.customer.debit_card.rpartition('/')[2]} 1"),
     PURCHASE,
@@ -193,6 +218,25 @@ CALLS = [
     Call("create a session", "CreateCustomerSession", lambda t: keyed(account=t.made), lambda t: f"session create {t.made}",
          (("OpenAccount", lambda _: keyed(currency_code="CNY", is_protected=True)),)),
     Call("check a password", "CheckPassword", lambda t: keyed(account=t.world.with_password, password=PASSWORD), is_heavy=True),
+    Call("set an account's metadata", "SetAccountMetadata", lambda t: keyed(name=t.made, metadata={"tier": "gold"}), before=(SPARE,)),
+    FREEZE,
+    Call("unfreeze an account", "UnfreezeAccount", lambda t: keyed(name=t.made, authority="risk", reference="R-1"), before=(SPARE, FREEZE.step)),
+    Call("close an account", "CloseAccount", lambda t: keyed(name=t.made), before=(SPARE,)),
+    Call("protect a wallet", "ProtectWallet", lambda t: keyed(account=t.made), before=(SPARE,)),
+    Call("set a handle", "SetHandle", lambda t: keyed(account=t.made, handle=f"+998{t.number:09}"), before=(SPARE,)),
+    Call("name a payee", "SetPayee", lambda t: keyed(account=t.made, display_name="Tea house"), before=(SPARE,)),
+    Call("bind a card", "BindCard", lambda t: keyed(account=t.made, bank="sim", number="6200000000000005"), before=(SPARE,)),
+    Call("label a card", "LabelCard", lambda t: keyed(name=t.customer.credit_card, label="Travel")),
+    Call("set a card's reminder", "SetCardReminder", lambda t: keyed(name=t.customer.credit_card, remind_days=3)),
+    CODE,
+    Call("check a transaction", "CheckTransaction", lambda t: {"legs": TRANSACTION.request(t)["legs"]}),
+    Call("reverse a transaction", "ReverseTransaction", lambda t: keyed(name=t.made), before=(TRANSACTION.step,)),
+    Call("close a charge", "CloseCharge", lambda t: keyed(name=t.made), before=(CHARGE.step,)),
+    Call("return an offer", "ReturnOffer", lambda t: keyed(name=t.made), before=(OFFER.step,)),
+    Call("cancel a service order", "CancelServiceOrder", lambda t: keyed(name=t.made, reason="Not needed"), before=(ORDER.step,)),
+    Call("set a credit limit", "SetCreditLimit", lambda t: keyed(name=t.customer.line, limit=cny(500_000), decision_id=f"D-{t.number}")),
+    Call("set a score's inputs", "SetScoreInputs",
+         lambda t: keyed(account=t.wallet, inputs={"social": 701, "assets": 752, "good_friends": 3, "snapshot_id": f"S-{next(NUMBERS)}"})),
     Call("read an account", "GetAccount", lambda t: {"name": t.wallet}, lambda t: f"account show {t.wallet}"),
     Call("read a balance", "GetBalance", own, lambda t: f"balance {t.wallet}"),
     Call("read a customer", "GetCustomer", own, lambda t: f"customer show {t.wallet}"),
@@ -205,6 +249,25 @@ CALLS = [
     Call("read an envelope", "GetEnvelope", named, lambda t: f"envelope show {t.made}", (ENVELOPE.step,)),
     Call("read a repayment", "GetRepayment", named, lambda t: f"repayment show {t.made}", (REPAYMENT.step,)),
     Call("read a service order", "GetServiceOrder", named, lambda t: f"service-order show {t.made}", (ORDER.step,)),
+    Call("read a transaction", "GetTransaction", named, before=(TRANSACTION.step,)),
+    Call("read an offer", "GetOffer", named, before=(OFFER.step,)),
+    Call("read a checkout", "GetCheckout", lambda t: {"charge": t.made}, before=(CHARGE.step,)),
+    Call("find a charge by its number", "FindCharge", lambda t: {"merchant_account": t.shop, "out_trade_no": f"T-{t.number}"}, before=(NUMBERED,)),
+    Call("read a pending balance", "GetPendingBalance", lambda t: {"account": t.shop}),
+    Call("read a merchant's fee", "GetMerchantFee", lambda t: {"account": t.shop}),
+    Call("read a service", "GetService", lambda t: {"name": t.world.service}),
+    Call("read a card", "GetCard", lambda t: {"name": t.customer.credit_card}),
+    Call("quote a card's fee", "GetCardFee", lambda t: {"account": t.wallet, "kind": "withdrawal", "amount_minor": 100}),
+    Call("read a customer's debts", "GetCreditDebts", own),
+    Call("read a security status", "GetSecurityStatus", own),
+    Call("read a wallet's protection", "GetProtection", own),
+    Call("read a funding order", "GetFundingOrder", own),
+    Call("read a customer's household bills", "GetHousehold", own),
+    Call("list a wallet's credentials", "ListCredentials", own),
+    Call("list a wallet's repayments", "ListRepayments", lambda t: {"parent": t.wallet, "limit": PAGE}),
+    Call("list a score's changes", "ListScoreChanges", lambda t: {"account": t.wallet, "limit": PAGE}),
+    Call("list a credit line's activities", "ListCreditActivities", lambda t: {"name": t.customer.line, "query": {"limit": PAGE}}),
+    Call("list a credit line's bills", "ListCreditBills", lambda t: {"name": t.customer.line, "query": {"limit": PAGE}}),
     Call("look up an outcome", "LookupOutcome", lambda t: {"subject": t.wallet, "operation": "transfer", "idempotency_key": f"key-{t.number}"},
          lambda t: f"lookup {t.wallet} transfer key-{t.number}", (("Transfer", lambda t: TRANSFER.request(t) | {"idempotency_key": f"key-{t.number}"}),)),
     Call("find a transfer by its metadata", "ListTransfers", lambda t: {"metadata": {"order": str(t.number)}},
@@ -216,6 +279,8 @@ CALLS = [
     listing("events", "ListTenantEvents", "list events"),
     listing("credit lines", "ListCreditLines", "credit list"),
     listing("service orders", "ListServiceOrders", "service-order list"),
+    Call(f"list of {PAGE} audit records", "ListAuditRecords", lambda _: {"query": {"limit": PAGE}}),
+    Call("credit portfolio", "GetPortfolio", lambda _: {}, is_heavy=True),
     Call("summary of a month", "GetSummary", lambda t: {"account": t.world.busy, **this_month()},
          lambda t: f"bill month {t.world.busy} {datetime.now(UTC) + timedelta(hours=8):%Y-%m}", is_heavy=True),
     Call("trial balance", "GetTrialBalance", lambda _: {}, lambda _: "trial-balance", is_heavy=True),

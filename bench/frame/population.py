@@ -59,6 +59,7 @@ async def prepare(port: int, steps: tuple[Step, ...], turns: list[Turn]) -> None
         for method, request in steps:
             posted = await connection.call(protos.http(method, request(turn)))
             turn.made = turn.made or made_by(posted)
+            turn.batch = turn.batch or [made_by(it["posted"]) for it in posted.get("outcomes", [])]
 
     await each(port, turns, take)
 

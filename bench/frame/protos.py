@@ -86,8 +86,16 @@ def encode_values(kind: str, value: Any) -> list[int | bytes]:
     return [value.encode() if isinstance(value, str) else int(value)]
 
 
+def batched_call(operation: str, request: Request) -> bytes:
+    """A batch carries the calls that have no field of their own by their methods' paths."""
+    path, message = grpc(operation.title().replace("_", ""), request)
+    return field(MESSAGES["Request"]["call"][0], field(1, path.encode()) + field(2, message))
+
+
 def encode(message: str, request: Request) -> bytes:
     fields = MESSAGES[message]
+    if message == "Request" and request.keys().isdisjoint(fields):
+        return batched_call(*next(iter(request.items())))
     return b"".join(field(fields[name][0], it) for name, value in request.items() for it in encode_values(fields[name][1], value))
 
 
@@ -111,8 +119,8 @@ def parameters(request: Request) -> dict[str, str]:
 
 
 def batch_item(operation: str, fields: Request) -> Request:
-    """Over HTTP, a batch has each key beside its request."""
-    return {"idempotency_key": fields.pop("idempotency_key"), operation: fields}
+    """Over HTTP, a batch has each key and each name beside its request."""
+    return {beside: fields.pop(beside) for beside in ("idempotency_key", "name") if beside in fields} | {operation: fields}
 
 
 def http(name: str, request: Request, headers: str = "") -> str:
