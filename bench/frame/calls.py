@@ -165,7 +165,7 @@ CHARGES = batched(CHARGE, "charge")
 PAYMENTS = batched(PAY, "payment of a charge", (CHARGES.step,))
 NUMBERED: Step = ("CreateCharge", lambda t: CHARGE.request(t) | {"out_trade_no": f"T-{t.number}"})
 SPARE: Step = ("OpenAccount", lambda _: keyed(currency_code="CNY"))
-FREEZE = Call("freeze an account", "FreezeAccount", lambda t: keyed(name=t.made, scope="debits", authority="risk", reference="R-1"), before=(SPARE,))
+FREEZE = Call("freeze an account", "FreezeAccount", lambda t: keyed(name=t.made, scope="debit", authority="risk", reference="R-1"), before=(SPARE,))
 CODE = Call("create a payment code", "CreatePaymentCode", lambda t: keyed(account=t.wallet))
 TAGGED: Step = ("Transfer", lambda t: keyed(**leg(t.wallet, t.friend), metadata={"order": str(t.number)}))
 
