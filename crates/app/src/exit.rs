@@ -45,7 +45,10 @@ pub const MEANINGS: &[(u8, &str)] = &[
     (USAGE, "The command line is invalid."),
     (INTERNAL, "An internal error, or a node stopped because it cannot continue safely."),
     (IO, "A local file or socket failed."),
-    (TEMPORARY, "A temporary failure; retry with the same key. For a node: restart it."),
+    (
+        TEMPORARY,
+        "A temporary failure; retry with the same key. For a node or a gateway: restart it.",
+    ),
     (UNKNOWN, "The outcome is unknown; retry with the same key."),
     (77, "The API key is missing, is invalid or lacks permission."),
     (CONFIG, "A configuration file or environment variable is invalid."),

@@ -11,13 +11,16 @@
 //!
 //! A gateway without API keys would serve every caller as the operator. So one with keys records that on the nodes, and one without
 //! stops if any node has that record, or if the directory has a key.
+//!
+//! A gateway also stops when its cluster is replaced by a restored one. Its directory, its caches and its open streams then hold
+//! what the restore has lost, and it keeps nothing that a restart would miss (A9).
 
 mod stored_keys;
 
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -28,7 +31,7 @@ use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 use wire::limits::DEADLINE_MAX;
 use wire::proto::cluster::cluster_client::ClusterClient;
-use wire::proto::cluster::{GetNodeRequest, NodeStatus, RecordSettingsRequest};
+use wire::proto::cluster::{GetNodeRequest, NodeStatus, ReadReply, RecordSettingsRequest};
 use wire::{ChangedSetting, FixedSettings, PASSWORDS_SECRET};
 
 use crate::nodes::Nodes;
@@ -51,6 +54,9 @@ pub struct Findings {
     is_drill: AtomicBool,
     lacks_password_secret: AtomicBool,
     is_doubted: Notify,
+    /// The [`ReadReply::restore`] of the first linearizable read.
+    restore: OnceLock<u64>,
+    is_replaced: Notify,
 }
 
 impl Findings {
@@ -66,6 +72,20 @@ impl Findings {
         self.lacks_password_secret.load(Ordering::SeqCst)
     }
 
+    /// Whether a reply comes from the cluster that this gateway has served so far. A stale one from another may be a stray old
+    /// node's. A linearizable one shows that the other has a majority, and stops the gateway.
+    pub(crate) fn is_same_cluster(&self, reply: &ReadReply, is_stale: bool) -> bool {
+        if is_stale {
+            // Such a reply has no replica's state behind it.
+            return reply.index == 0 || self.restore.get().is_none_or(|it| *it == reply.restore);
+        }
+        let is_same = *self.restore.get_or_init(|| reply.restore) == reply.restore;
+        if !is_same {
+            self.is_replaced.notify_one();
+        }
+        is_same
+    }
+
     /// Triggers another comparison at once.
     pub(crate) fn doubt(&self) {
         self.is_doubted.notify_one();
@@ -79,6 +99,8 @@ pub enum Mismatch {
     Setting(#[from] ChangedSetting),
     #[error("the cluster has API keys, and this gateway would serve every caller as its operator")]
     HasKeys,
+    #[error("the cluster was restored from a backup while this gateway ran")]
+    Restored,
 }
 
 /// What a gateway's topology says about its cluster.
@@ -99,6 +121,13 @@ pub struct ClusterCheck {
 impl ClusterCheck {
     /// Opens `nodes` for traffic once they agree. Returns only if they do not.
     pub async fn run(self, nodes: &Nodes) -> Mismatch {
+        tokio::select! {
+            mismatch = self.compare_for_ever(nodes) => mismatch,
+            () = self.findings.is_replaced.notified() => Mismatch::Restored,
+        }
+    }
+
+    async fn compare_for_ever(&self, nodes: &Nodes) -> Mismatch {
         let mut silent = Silent::default();
         let answers = await_floor(nodes, &mut silent).await;
         let mut objections = answers.iter().filter_map(|(_, status)| self.compare(status).err());

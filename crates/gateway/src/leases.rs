@@ -76,6 +76,21 @@ struct Confirmed {
     tenant: TenantId,
     id: u64,
     expires_ms: u64,
+    rights: Rights,
+}
+
+/// What a valid credential may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Rights {
+    All,
+    /// A merchant key from before a restore, until its tenant confirms it.
+    TakesPayments,
+}
+
+impl Rights {
+    pub(crate) const fn of(credential: &LiveCredential) -> Self {
+        if credential.needs_confirmation { Self::TakesPayments } else { Self::All }
+    }
 }
 
 impl Leases {
@@ -87,7 +102,7 @@ impl Leases {
     }
 
     /// `Ok` if the credential is valid for a call that began before `now`.
-    pub(crate) fn check(&self, token: &Token, now: Moment) -> Result<(), Miss> {
+    pub(crate) fn check(&self, token: &Token, now: Moment) -> Result<Rights, Miss> {
         let mut cache = self.cache(token);
         let age = |of| now.instant.saturating_duration_since(of);
         let is_leased = cache.leased.is_some_and(|began| {
@@ -95,8 +110,11 @@ impl Leases {
                 || Plant::EndlessLease.is_on()
         });
         let is_due = cache.asked.is_none_or(|asked| age(asked) >= RENEW_AFTER);
-        if is_leased && !is_due && cache.has(token, now.time, self.generation_max) {
-            return Ok(());
+        if is_leased
+            && !is_due
+            && let Some(rights) = cache.find(token, now.time, self.generation_max)
+        {
+            return Ok(rights);
         }
         cache.asked = Some(now.instant);
         Err(Miss { after: cache.count, began: now })
@@ -138,6 +156,7 @@ impl Leases {
                 tenant: token.tenant,
                 id: it.id,
                 expires_ms: it.expires_ms,
+                rights: Rights::of(it),
             };
             cache.add(
                 token.subject,
@@ -157,18 +176,19 @@ impl Leases {
 }
 
 impl Cache {
-    fn has(&mut self, token: &Token, now: Time, generation_max: usize) -> bool {
+    fn find(&mut self, token: &Token, now: Time, generation_max: usize) -> Option<Rights> {
         let soon_ms = now.0.max(self.cluster_ms).saturating_add(EXPIRY_MARGIN_MS);
-        let is_valid = |it: &Confirmed| {
-            (it.tenant, it.id) == (token.tenant, token.id) && soon_ms < it.expires_ms
+        let rights = |it: &Confirmed| {
+            let is_own = (it.tenant, it.id) == (token.tenant, token.id);
+            (is_own && soon_ms < it.expires_ms).then_some(it.rights)
         };
         if let Some(confirmed) = self.young.get(&token.subject) {
-            return confirmed.iter().any(is_valid);
+            return confirmed.iter().find_map(rights);
         }
-        let Some(confirmed) = self.old.remove(&token.subject) else { return false };
-        let is_found = confirmed.iter().any(is_valid);
+        let confirmed = self.old.remove(&token.subject)?;
+        let found = confirmed.iter().find_map(rights);
         self.add(token.subject, confirmed, generation_max);
-        is_found
+        found
     }
 
     fn add(&mut self, account: u128, confirmed: Box<[Confirmed]>, generation_max: usize) {

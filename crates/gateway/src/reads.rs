@@ -59,6 +59,7 @@ pub use self::many::ReadResults;
 use self::replicas::{Health, Replicas};
 use crate::api::refused;
 use crate::cached::Cached;
+use crate::cluster_check::Findings;
 use crate::config::Topology;
 use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause};
@@ -102,6 +103,7 @@ pub struct Reads {
     pub(crate) pair_tags: PairTags,
     /// Kept, so that reversals go on while the meta group is unavailable.
     renumbering_recorded_from: OnceLock<Time>,
+    findings: Arc<Findings>,
 }
 
 /// One read, with its freshness and deadline.
@@ -120,6 +122,7 @@ impl Reads {
         known: Cached<Arc<Directory>>,
         envelope_views: Arc<EnvelopeViews>,
         pair_tags: PairTags,
+        findings: Arc<Findings>,
     ) -> Self {
         let batcher = Batcher::new(Arc::clone(&nodes), router.meter().read_calls.clone());
         let replicas = Replicas::new(Arc::clone(&nodes), topology, known.clone());
@@ -133,6 +136,7 @@ impl Reads {
             leaders: hearsay::Leaders::new(),
             pair_tags,
             renumbering_recorded_from: OnceLock::new(),
+            findings,
         }
     }
 
@@ -710,7 +714,10 @@ impl Reads {
             timeout(patience, reply).await.ok()
         };
         let status = match answered {
-            Some(Ok(reply)) => return Ok(reply),
+            Some(Ok(reply)) if self.findings.is_same_cluster(&reply, ask.stale_ok) => {
+                return Ok(reply);
+            }
+            Some(Ok(_)) => return Err(Miss::Failed(Failure::Draining)),
             Some(Err(status)) => status,
             None => return Err(Miss::Failed(Failure::DeadlinePassed)),
         };

@@ -190,6 +190,7 @@ impl Setup {
             directory.clone(),
             shared.views,
             PairTags::new(options.passwords.as_ref()),
+            Arc::clone(&options.findings),
         );
         let reads = Arc::new(reads);
         let follower =

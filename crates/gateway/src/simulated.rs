@@ -120,7 +120,7 @@ pub async fn admits(
     now: Time,
     deadline: Instant,
 ) -> Result<bool, Status> {
-    api.is_valid(token, now, deadline).await
+    Ok(api.rights(token, now, deadline).await?.is_some())
 }
 
 /// Encodes a message and decodes it as the receiver's type.

@@ -49,7 +49,11 @@ pub(crate) fn rule(
     method: &MethodDescriptor,
 ) -> Result<&'static AccessRule, Refusal> {
     let rule = audience(grant).and_then(|audience| audience.rule(method));
-    rule.ok_or(Refusal::PermissionDenied(Forbidden::Closed))
+    let rule = rule.ok_or(Refusal::PermissionDenied(Forbidden::Closed))?;
+    if rule.needs_confirmed_key && grant.is_unconfirmed() {
+        return Err(Refusal::PermissionDenied(Forbidden::UnconfirmedKey));
+    }
+    Ok(rule)
 }
 
 /// Whether a caller may read a resource by this name, with no more to remove from it than its hidden fields. If not, the request
@@ -57,11 +61,20 @@ pub(crate) fn rule(
 pub(crate) fn admits_read(grant: &Grant, method: &MethodDescriptor, name: &str) -> bool {
     let Some(audience) = audience(grant) else { return true };
     audience.rule(method).is_some_and(|rule| {
-        let AccessRule { own, own_if_set, own_rows, unset, only, hides_rejection_details } = rule;
+        let AccessRule {
+            own,
+            own_if_set,
+            own_rows,
+            unset,
+            only,
+            hides_rejection_details,
+            needs_confirmed_key,
+        } = rule;
         own.iter().all(|field| field == "name" && grant.owns(name))
             && [own_if_set, unset, only].iter().all(|fields| fields.is_empty())
             && own_rows.is_empty()
             && !hides_rejection_details
+            && !needs_confirmed_key
     })
 }
 

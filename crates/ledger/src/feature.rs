@@ -404,6 +404,8 @@ features! {
         SharedTimers,
         /// A payroll's journal has its rows' ids as text, and every import hashes names without a secret.
         PrivateFileRecords,
+        /// A restore brings back the sessions, device keys and merchant keys that were revoked after its backup.
+        RestoredAccess,
     }
 
     LEVEL_NEXT {

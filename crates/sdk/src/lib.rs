@@ -154,8 +154,8 @@ pub use repayments::{
 };
 pub use request::Request;
 pub use restricted::{
-    CreateCustomerSessionRequest, CreateMerchantKeyRequest, Credential, CredentialKind,
-    IssuedCredential, RevokeCredentialRequest,
+    ConfirmMerchantKeyRequest, CreateCustomerSessionRequest, CreateMerchantKeyRequest, Credential,
+    CredentialKind, IssuedCredential, RevokeCredentialRequest,
 };
 pub use security::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecurityStatus};
 pub use session::{Pending, PendingReads, Session};

@@ -6,8 +6,8 @@ use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1::ListCredentialsRequest;
 pub use wire::proto::v1::{
-    CreateCustomerSessionRequest, CreateMerchantKeyRequest, Credential, CredentialKind,
-    IssuedCredential, RevokeCredentialRequest,
+    ConfirmMerchantKeyRequest, CreateCustomerSessionRequest, CreateMerchantKeyRequest, Credential,
+    CredentialKind, IssuedCredential, RevokeCredentialRequest,
 };
 
 use crate::call::Call;
@@ -45,6 +45,17 @@ impl Client {
     pub async fn revoke_credential(
         &self,
         request: &RevokeCredentialRequest,
+    ) -> Result<Posted, Error> {
+        self.write(Call::of(request)).await
+    }
+
+    /// Gives a merchant key from before a restore all its rights again.
+    ///
+    /// # Errors
+    /// `CREDENTIAL_NOT_FOUND`, or as [`Client::send`].
+    pub async fn confirm_merchant_key(
+        &self,
+        request: &ConfirmMerchantKeyRequest,
     ) -> Result<Posted, Error> {
         self.write(Call::of(request)).await
     }

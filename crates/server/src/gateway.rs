@@ -267,6 +267,10 @@ async fn serve_until(
         ServeError::Mismatch(Mismatch::HasKeys) => Failure::config(why.to_string()).with_hint(
             "pass --keys FILE; if the file is lost, `paycore keys new --file FILE` makes a new one",
         ),
+        ServeError::Mismatch(Mismatch::Restored) => {
+            Failure::new(app::exit::TEMPORARY, why.to_string())
+                .with_hint("start it again, with the restored cluster's topology")
+        }
         _ => Failure::internal(why.to_string()),
     })
 }

@@ -67,8 +67,9 @@ async fn read(
     if !request.stale_ok && !is_status {
         replica.group().read_index().await.map_err(failure)?;
     }
-    let (index, time, raised, level) = replica.with_ledger(|ledger| {
-        (ledger.index(), ledger.now(), ledger.indexed_since(), ledger.directory().level())
+    let (index, time, raised, level, restore) = replica.with_ledger(|ledger| {
+        let known = ledger.directory();
+        (ledger.index(), ledger.now(), ledger.indexed_since(), known.level(), known.restore())
     });
     // A replica that waits for its first snapshot would deny that any account exists.
     if index == 0 && request.stale_ok && replica.group().is_behind() && !is_status {
@@ -127,6 +128,7 @@ async fn read(
         time_ms: time.0,
         level_2_since_ms: raised.map(|at| at.0),
         level,
+        restore,
         is_behind: replica.group().is_behind(),
         answer,
         annotations: annotations.encode(),

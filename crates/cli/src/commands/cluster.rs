@@ -450,7 +450,7 @@ enum Command {
     ///
     /// Run this for each node of the new cluster, on its machine, before its first start. The first run generates and
     /// prints a restore id. Pass that id to all other runs with --restore-id. The new cluster rejects nodes with a
-    /// different restore id, and nodes of the old cluster.
+    /// different restore id, and nodes of the old cluster. Except for a drill, it is refused while an old node answers.
     #[command(
         after_help = "Example:\n  paycore cluster restore /backup/monday --topology cluster-config/dev-1.toml --node 1 --data data/n1"
     )]

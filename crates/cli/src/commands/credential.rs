@@ -45,7 +45,7 @@ enum SessionCommand {
     },
 }
 
-/// Create a key for one merchant's server
+/// Create a key for one merchant's server, or confirm one after a restore
 #[derive(Debug, clap::Args)]
 pub struct MerchantKeyArgs {
     #[command(subcommand)]
@@ -60,6 +60,19 @@ enum MerchantKeyCommand {
     /// until it is revoked. Its name goes to standard error.
     #[command(after_help = "Example:\n  paycore merchant-key create acc_shop --label 'Web shop'")]
     Create(Create),
+    /// Confirm a merchant key after a restore
+    ///
+    /// A key from before a restore takes payments, but refunds nothing and changes no address, because the cluster has
+    /// forgotten whether you revoked it after the backup. Confirm it if your own records show that you did not.
+    #[command(
+        after_help = "Example:\n  paycore merchant-key confirm accounts/acc_shop/credentials/cred_5f0c19a7d2e43b69"
+    )]
+    Confirm {
+        /// Name of the key, as `paycore credential list` shows it
+        name: String,
+        #[command(flatten)]
+        key: KeyArg,
+    },
 }
 
 /// List and revoke customer sessions and merchant keys
@@ -125,8 +138,17 @@ pub fn run_session(args: &SessionArgs, invocation: &Invocation) -> Result<(), Fa
 }
 
 pub fn run_merchant_key(args: &MerchantKeyArgs, invocation: &Invocation) -> Result<(), Failure> {
-    let MerchantKeyCommand::Create(args) = &args.command;
-    create(args, invocation, async |client, request| client.create_merchant_key(&request).await)
+    match &args.command {
+        MerchantKeyCommand::Create(new) => create(new, invocation, async |client, request| {
+            client.create_merchant_key(&request).await
+        }),
+        MerchantKeyCommand::Confirm { name, key } => {
+            CliContext::new(invocation)?.change(key, |client, idempotency_key| async move {
+                let request = v1::ConfirmMerchantKeyRequest { idempotency_key, name: name.clone() };
+                client.confirm_merchant_key(&request).await
+            })
+        }
+    }
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
@@ -187,9 +209,10 @@ fn create(
 
 fn row(credential: &Credential) -> (Value, [String; 5]) {
     let json = to_json(credential);
+    let state = if credential.needs_confirmation { " (unconfirmed)" } else { "" };
     let cells = [
         credential.name.clone(),
-        field(&json, "kind").to_owned(),
+        format!("{}{state}", field(&json, "kind")),
         credential.label.clone(),
         when(credential.create_time.as_ref()),
         when(credential.expire_time.as_ref()),

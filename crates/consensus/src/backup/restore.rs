@@ -10,7 +10,8 @@
 //!
 //! The meta group's directory is updated for the new cluster: the old nodes are retired, the new
 //! ones are added with their disk ids, and placement follows the topology. Shards learn of this
-//! like any other directory change, except that a [`Raise`] is written into their ledgers too.
+//! like any other directory change, except that a [`Raise`] and the restore's number are written into
+//! their ledgers too. They also [end the access](Ledger::end_old_access) that may have been revoked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -83,8 +84,7 @@ pub struct Restored {
     pub group: u16,
     /// The last log index that the state covers.
     pub index: u64,
-    /// The digest of the state. It equals the backup's, except after a [`Raise`], and for the meta
-    /// group, whose directory now lists other nodes.
+    /// The digest of the restored state, which is the same on every node.
     pub digest: u128,
 }
 
@@ -127,12 +127,10 @@ pub fn restore_node(
     if let Some(other) = enclosing_data_dir(dir) {
         return Err(RestoreError::Nested(other));
     }
-    let raised = raise.zip(folders.last()).map(|(raise, meta)| {
-        let mut meta = meta.read(Books { shard: config.shards.meta(), shards: config.shards })?;
-        meta.raise_restored(raise.feature, raise.at);
-        Ok::<_, StoreError>((raise, meta))
-    });
-    let beginning = Beginning { config, id, folders, raised: raised.transpose()? };
+    let books = Books { shard: config.shards.meta(), shards: config.shards };
+    let mut meta = folders.last().ok_or(RestoreError::NotANode(node))?.read(books)?;
+    begin_meta(&mut meta, id, raise);
+    let beginning = Beginning { config, id, folders, raise, meta };
     RealFiles.create_dir(dir)?;
     let unfinished = dir.join(UNFINISHED_NAME);
     RealFiles.create(&unfinished)?.sync()?;
@@ -158,6 +156,14 @@ pub fn restore_node(
         RealFiles.sync_dir(above)?;
     }
     Ok(restored)
+}
+
+/// Writes the records that every shard must have before its first entry.
+fn begin_meta(meta: &mut Ledger, id: RestoreId, raise: Option<Raise>) {
+    if let Some(Raise { feature, at }) = raise {
+        meta.raise_restored(feature, at);
+    }
+    meta.mark_restore(id.number());
 }
 
 /// Loads a restored directory's groups one by one, as a starting node does, which audits each
@@ -202,8 +208,9 @@ struct Beginning<'a> {
     config: &'a NodeConfig,
     id: RestoreId,
     folders: &'a [Folder],
-    /// The raise, and the meta group after it. A node needs that even if it has no replica of it.
-    raised: Option<(Raise, Ledger)>,
+    raise: Option<Raise>,
+    /// The meta group after [`begin_meta`]. A node needs that even if it has no replica of it.
+    meta: Ledger,
 }
 
 impl Beginning<'_> {
@@ -239,20 +246,18 @@ impl Beginning<'_> {
         }
         let (_published, mut ledger) =
             install.finish(|checkpoint, pages| image::read(books, checkpoint, pages))?;
-        let is_meta = shard == shards.meta();
-        match &self.raised {
-            Some((raise, _)) if is_meta => ledger.raise_restored(raise.feature, raise.at),
-            Some((_, raised_meta)) => ledger.adopt_directory(raised_meta),
-            None => {}
-        }
-        if is_meta {
+        if shard == shards.meta() {
+            begin_meta(&mut ledger, self.id, self.raise);
             self.replace_nodes(&mut ledger);
+        } else {
+            ledger.adopt_directory(&self.meta);
         }
-        if is_meta || self.raised.is_some() {
-            // Two checkpoints are kept, and the fallback must not have the old directory.
-            for _ in 0..2 {
-                image::write(&checkpoints, ledger.freeze(), LogIndex(meta.index()), meta.encode())?;
-            }
+        if let Some(guard) = self.config.products.guard() {
+            ledger.end_old_access(guard);
+        }
+        // Two checkpoints are kept, and the fallback must not have the old state.
+        for _ in 0..2 {
+            image::write(&checkpoints, ledger.freeze(), LogIndex(meta.index()), meta.encode())?;
         }
         Ok(Restored { group: shard, index: folder.index(), digest: ledger.digest() })
     }
@@ -298,7 +303,7 @@ impl Beginning<'_> {
             .groups()
             .filter(|group| group.epoch() > 0)
             .map(|group| u128::from(group.to_bits()));
-        let level = self.raised.as_ref().map(|(raise, _)| u128::from(raise.feature.level()));
+        let level = self.raise.map(|raise| u128::from(raise.feature.level()));
         let layout = groups.chain(level).chain([fingerprint(self.config).into()]);
         self.id.disk(node, self.folders.iter().map(Folder::digest).chain(layout))
     }

@@ -70,6 +70,11 @@ impl RestoreId {
         node.filter(|_| matches!(self.mark(), FOR_SERVICE | FOR_DRILL))
     }
 
+    /// What the directory keeps of the id. It is never 0, which stands for no restore.
+    pub(super) fn number(self) -> u64 {
+        xxh3_64_with_seed(&self.0, 0) | 1
+    }
+
     /// The index after which a group continues, given its last index in the backup.
     pub(super) fn start_index(self, backup_index: u64) -> u64 {
         let by_time = self.made_ms().map(|ms| ms.saturating_mul(1_000));

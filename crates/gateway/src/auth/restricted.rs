@@ -12,14 +12,14 @@ use products::customer::CardId;
 use products::customer::access::CredentialId;
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::credentials::credential;
+use wire::convert::credentials::stored_credential;
 use wire::convert::{CredentialFault, Forbidden, Refusal, charge_id, named_account};
 use wire::proto::v1;
 use wire::status::{self, GatewayLimit};
 
 use super::{Access, Grant, read_tenant};
 use crate::api::{Api, refused};
-use crate::leases::{Miss, Moment};
+use crate::leases::{Miss, Moment, Rights};
 use crate::reads::ReadOptions;
 use crate::write::Sender;
 
@@ -31,6 +31,7 @@ pub struct Admitted(pub Grant);
 #[derive(Debug)]
 pub(super) struct Restriction {
     token: Token,
+    rights: Rights,
 }
 
 impl Api {
@@ -58,15 +59,15 @@ impl Api {
         let too_fast = |wait| status::exceeded(GatewayLimit::CredentialRate, Some(wait));
         self.token_limits.take_one(&token).map_err(too_fast)?;
         let now = self.now(deadline).await?;
-        let is_valid = if token.kind == TokenKind::CheckoutLink {
-            now < Time(token.id)
+        let rights = if token.kind == TokenKind::CheckoutLink {
+            (now < Time(token.id)).then_some(Rights::All)
         } else {
-            self.is_valid(&token, now, deadline).await?
+            self.rights(&token, now, deadline).await?
         };
-        if !is_valid {
+        let Some(rights) = rights else {
             return Err(unauthenticated(Box::pin(self.why_ended(&token, deadline)).await?));
-        }
-        let grant = self.access.restricted(Restriction { token });
+        };
+        let grant = self.access.restricted(Restriction { token, rights });
         // Only a valid session counts, so that a revoked one cannot use up its owner's share.
         if let (TokenKind::Session, Some(bucket)) = (token.kind, &grant.bucket) {
             let too_fast = |wait| status::exceeded(GatewayLimit::WalletRate, Some(wait));
@@ -75,15 +76,15 @@ impl Api {
         Ok(grant)
     }
 
-    /// Whether a session or a merchant key has neither expired nor been revoked.
-    pub(crate) async fn is_valid(
+    /// What a session or a merchant key may do. `None` if it has expired or was revoked.
+    pub(crate) async fn rights(
         &self,
         token: &Token,
         now: Time,
         deadline: Instant,
-    ) -> Result<bool, Status> {
+    ) -> Result<Option<Rights>, Status> {
         match self.leases.check(token, Moment { instant: Instant::now(), time: now }) {
-            Ok(()) => Ok(true),
+            Ok(rights) => Ok(Some(rights)),
             // Boxed, so that other calls do not carry the state of a read.
             Err(miss) => Box::pin(self.confirm(token, now, miss, deadline)).await,
         }
@@ -95,13 +96,14 @@ impl Api {
         now: Time,
         miss: Miss,
         deadline: Instant,
-    ) -> Result<bool, Status> {
+    ) -> Result<Option<Rights>, Status> {
         let account = AccountId::from_u128(token.subject);
         let answer = self.reads.credentials(token.tenant, account, miss.after, deadline).await?;
         if let Some(lease) = &answer.lease {
             self.leases.renew(token, miss, &answer.credentials, lease);
         }
-        Ok(answer.credentials.iter().any(|it| it.id == token.id && now.0 < it.expires_ms))
+        let found = answer.credentials.iter().find(|it| it.id == token.id && now.0 < it.expires_ms);
+        Ok(found.map(Rights::of))
     }
 
     /// Reads the caller's session or merchant key, if it has one.
@@ -112,9 +114,11 @@ impl Api {
     ) -> Result<Option<v1::Credential>, Status> {
         let Some((account, id)) = grant.credential() else { return Ok(None) };
         let record = self.customer_record(grant.tenant, account, deadline).await?;
-        let found = record.iter().flat_map(|it| it.credentials(Time(0))).find(|it| it.id == id);
-        let ended = || refused(Refusal::Unauthenticated(CredentialFault::Ended));
-        Ok(Some(credential(account, found.ok_or_else(ended)?)))
+        let found = record.as_ref().and_then(|record| {
+            let stored = record.credentials(Time(0)).find(|it| it.id == id)?;
+            Some(stored_credential(record, stored))
+        });
+        found.map(Some).ok_or_else(|| refused(Refusal::Unauthenticated(CredentialFault::Ended)))
     }
 
     /// Closing can end the session that asked for it, which must still learn the result.
@@ -163,12 +167,19 @@ impl Grant {
         self.restriction.as_ref().map(|restriction| restriction.token.kind)
     }
 
+    /// Whether the caller has a merchant key from before a restore that its tenant has not confirmed.
+    #[must_use]
+    pub fn is_unconfirmed(&self) -> bool {
+        self.restriction.as_ref().is_some_and(|it| it.rights == Rights::TakesPayments)
+    }
+
     /// Narrows an API key's grant to what a session of the wallet may read.
     #[must_use]
     pub fn into_session_of(mut self, account: AccountId) -> Self {
         let (tenant, subject) = (self.tenant, account.to_u128());
         let token = Token { kind: TokenKind::Session, tenant, subject, id: u64::MAX };
-        self.restriction.get_or_insert_with(|| Arc::new(Restriction { token }));
+        self.restriction
+            .get_or_insert_with(|| Arc::new(Restriction { token, rights: Rights::All }));
         self
     }
 
@@ -194,7 +205,7 @@ impl Grant {
     /// checkout link's charge.
     #[must_use]
     pub fn owns(&self, name: &str) -> bool {
-        let Some(Restriction { token }) = self.restriction.as_deref() else { return false };
+        let Some(Restriction { token, .. }) = self.restriction.as_deref() else { return false };
         if token.kind == TokenKind::CheckoutLink {
             return charge_id("", name).is_ok_and(|id| id.order().to_u128() == token.subject);
         }

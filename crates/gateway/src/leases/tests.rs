@@ -35,7 +35,7 @@ impl Gateway {
 
     fn read(&self, wallet: u128, sent_ms: u64, lease: &CredentialLease) {
         let miss = Miss { after: 0, began: self.at(sent_ms) };
-        let live = [LiveCredential { id: 2, expires_ms: EXPIRES_MS }];
+        let live = [LiveCredential { id: 2, expires_ms: EXPIRES_MS, needs_confirmation: false }];
         self.leases.renew(&session(wallet), miss, &live, lease);
     }
 

@@ -1,5 +1,6 @@
 //! Stale reads that any node answers, if need be by asking the shard's voters. They serve a gateway that cannot reach a leader.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -76,9 +77,10 @@ impl Reads {
             timeout_ms: u32::try_from(ANSWER_MAX.as_millis()).unwrap_or(u32::MAX),
             question: Some(question),
         };
-        let asking = self.nodes.ask(node, request);
+        let (asking, findings) = (self.nodes.ask(node, request), Arc::clone(&self.findings));
         async move {
             match timeout(ANSWER_MAX, asking).await {
+                Ok(Ok(reply)) if !findings.is_same_cluster(&reply, true) => Hearsay::Silent,
                 Ok(Ok(reply)) if reply.is_behind => Hearsay::Behind(reply),
                 Ok(Ok(reply)) => Hearsay::Current(reply),
                 Ok(Err(status)) if DecodedStatus::read(&status).failure().is_some() => {

@@ -6,7 +6,7 @@ use products::customer::Body;
 use products::customer::access::{CredentialId, CredentialKind};
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
-use wire::convert::credentials::{AccessChange, NewCredential, credential, wallet_route};
+use wire::convert::credentials::{AccessChange, NewCredential, stored_credential, wallet_route};
 use wire::convert::{Forbidden, Refusal, account_name, customer_of, named_account};
 use wire::proto::v1;
 use wire::proto::v1::credentials_server::Credentials;
@@ -69,7 +69,9 @@ impl Api {
         };
         let subject = change.account.to_u128();
         let token = Token { kind, tenant: grant.tenant, subject, id: id.0 };
-        if posted.replayed && !self.is_valid(&token, self.now(deadline).await?, deadline).await? {
+        if posted.replayed
+            && self.rights(&token, self.now(deadline).await?, deadline).await?.is_none()
+        {
             let why = format!("has created {id}, which has expired or was revoked; use a new key");
             return Err(refused(Refusal::field("idempotency_key", why)));
         }
@@ -221,6 +223,17 @@ impl Credentials for Api {
         Ok(revoked)
     }
 
+    async fn confirm_merchant_key(
+        &self,
+        call: Request<v1::ConfirmMerchantKeyRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let change = AccessChange::confirm(call.get_ref(), grant.context()).map_err(refused)?;
+        self.reads.require(Feature::RestoredAccess, caller.deadline).await?;
+        let confirmed = self.writer.write(Ok(grant.attribute(change.intent())), caller).await;
+        respond(confirmed.or_missing(Rejection::CredentialNotFound))
+    }
+
     async fn list_credentials(
         &self,
         call: Request<v1::ListCredentialsRequest>,
@@ -230,11 +243,11 @@ impl Credentials for Api {
             named_account("account", &call.get_ref().account, grant.context()).map_err(refused)?;
         self.reads.account_by_id(grant.tenant, account, ReadOptions::fresh(deadline)).await?;
         let record = self.customer_record(grant.tenant, account, deadline).await?;
-        let now = self.now(deadline).await?;
-        let valid = record.iter().flat_map(|record| record.credentials(now));
+        let record = record.unwrap_or_else(|| Body::new(account));
+        let valid = record.credentials(self.now(deadline).await?);
         let cut_off = self.follower.known().credential_cut_off(grant.tenant);
         let shown = valid.filter(|one| one.created >= cut_off && may_manage(&grant, one.id.kind()));
-        let credentials = shown.map(|one| credential(account, one)).collect();
+        let credentials = shown.map(|one| stored_credential(&record, one)).collect();
         Ok(Response::new(v1::ListCredentialsResponse { credentials }))
     }
 }

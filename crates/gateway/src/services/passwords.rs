@@ -284,8 +284,7 @@ impl Api {
         caller: Caller,
     ) -> Written {
         if !password.is_empty() {
-            Box::pin(self.record_consent(grant, &intent, account, password, caller.deadline))
-                .await?;
+            Box::pin(self.record_consent(grant, &intent, account, password, &caller)).await?;
         } else if caller.signature.is_some() {
             Box::pin(self.record_signed_consent(grant, &intent, account, &caller)).await?;
         }
@@ -332,8 +331,9 @@ impl Api {
         intent: &Intent,
         account: AccountId,
         password: &str,
-        deadline: Instant,
+        caller: &Caller,
     ) -> Result<(), WriteError> {
+        let deadline = caller.deadline;
         let key = intent.request.scoped_key();
         let Command::Act { order, action } = intent.request.command.bare() else { return Ok(()) };
         if self.is_answered(grant, &intent.request, deadline).await? {
@@ -351,7 +351,8 @@ impl Api {
         let digest = RequestDigest::new(*order, action);
         let consent = |proof| Action::Wallet(WalletAction::Consent(proof, digest));
         let operator = grant.operator_write("CheckPasswordRequest");
-        let caller = Caller { operator, ..Caller::from(deadline) };
+        // With the password, a signature confirms a key from before a restore.
+        let caller = Caller { operator, signature: caller.signature.clone(), ..deadline.into() };
         let result = self.ask_once(requests(owner, &proofs, consent, now), caller).await;
         result.or_missing(Rejection::PasswordNotSet).map(drop)
     }

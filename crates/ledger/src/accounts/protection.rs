@@ -25,7 +25,7 @@ use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::Report;
-use crate::protocol::batch::{Leg, Signed};
+use crate::protocol::batch::{Command, Leg, Signed};
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::setting::Setting;
@@ -58,8 +58,16 @@ pub trait Guard {
     /// Whether the record has something that limits what its customer spends.
     fn has_limits(&self, record: &Order) -> bool;
 
-    /// The decoded record, if the wallet has enrolled the key of a signature.
-    fn with_device_key(&self, record: &Order, signed: &Signed) -> Option<DecodedRecord>;
+    /// The decoded record, if the wallet has enrolled the key of a signature, and that key may sign this command.
+    fn with_device_key(
+        &self,
+        record: &Order,
+        signed: &Signed,
+        command: &Command,
+    ) -> Option<DecodedRecord>;
+
+    /// An order's body in a restored cluster, if it is a record that has access to end.
+    fn after_restore(&self, order: &Order, directory: &Directory) -> Option<Vec<u8>>;
 
     /// Approves and counts a debit. Returns the record's new body, and an event. `decoded` saves decoding the same body again.
     ///
@@ -157,6 +165,23 @@ impl Present<'_> {
 }
 
 impl Ledger {
+    /// Ends the access that customers and merchants may have revoked after this state was backed up. It precedes a restored
+    /// cluster's first log entry, so that no payment has to ask whether a key is older than a restore.
+    pub fn end_old_access(&mut self, guard: &dyn Guard) {
+        if !self.has(Feature::RestoredAccess) {
+            return;
+        }
+        let ids: Vec<OrderId> = self.orders.values().map(|order| order.id).collect();
+        for id in ids {
+            if let Some(order) = self.orders.get(&id)
+                && let Some(body) = guard.after_restore(order, &self.directory)
+            {
+                let changed = Order { body: body.into(), ..order.clone() };
+                self.orders.put(changed);
+            }
+        }
+    }
+
     /// [`Self::approve`] for the legs of a journal.
     #[inline]
     pub(crate) fn approve_legs(

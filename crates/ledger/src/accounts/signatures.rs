@@ -38,7 +38,10 @@ impl Ledger {
         }
         self.output.signer = self.products.guard().and_then(|guard| {
             let record = self.orders.get(&guard.record(request.tenant, signed.wallet))?;
-            Some((Arc::clone(&record.body), guard.with_device_key(record, signed)?))
+            Some((
+                Arc::clone(&record.body),
+                guard.with_device_key(record, signed, &request.command)?,
+            ))
         });
         if self.output.signer.is_some() || !self.is_here(&signed.wallet) {
             Ok(())

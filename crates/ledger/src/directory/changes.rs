@@ -113,6 +113,7 @@ impl Ledger {
             | Name::ErasedAliases(_)
             | Name::CredentialCutOff(_)
             | Name::KeyIssuer(_)
+            | Name::Restore
             | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),

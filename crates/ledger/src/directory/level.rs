@@ -212,6 +212,7 @@ const fn level_of_change(name: &Name, record: &Record) -> u32 {
     let feature = match (name, record) {
         (Name::CredentialCutOff(_) | Name::RevokedKey(..) | Name::KeyIssuer(_), _)
         | (_, Record::Leaked) => Feature::LeakedKeys,
+        (Name::Restore, _) => Feature::RestoredAccess,
         _ if name.is_treasury() => Feature::Overdrafts,
         (Name::Setting(_, setting), _) => setting.feature(),
         (Name::EarlierTenant(_), _) => Feature::TenantSettings,

@@ -2,13 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use crate::directory::{NodeRecord, Placement};
+use crate::directory::{Directory, NodeRecord, Placement};
 use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::id::Time;
 use crate::protocol::directory::{Name, Record};
 
+impl Directory {
+    /// A number that differs after each restore, or 0 if there was none.
+    #[must_use]
+    pub fn restore(&self) -> u64 {
+        self.number(&Name::Restore).unwrap_or(0)
+    }
+}
+
 impl Ledger {
+    /// Records a restore's number in the meta group.
+    pub fn mark_restore(&mut self, number: u64) {
+        if self.has(Feature::RestoredAccess) {
+            self.write_record(&Name::Restore, &Record::Number(number));
+        }
+    }
+
     /// Replaces the meta group's nodes and placements. Nodes that are not in `nodes` are retired.
     /// The changes are sent to every shard, and no money moves.
     pub fn replace_nodes(

@@ -79,6 +79,8 @@ pub enum Name {
     RevokedKey(String, u64),
     /// An API key that has created others. Its version is older than any of theirs. No command writes it.
     KeyIssuer(String),
+    /// A number that identifies the latest restore. No command writes it.
+    Restore,
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -218,6 +220,7 @@ impl Name {
             | Self::Biller(..)
             | Self::KeptMethods(_)
             | Self::CredentialCutOff(_)
+            | Self::Restore
             | Self::ClosedThrough(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
@@ -260,6 +263,7 @@ impl Name {
             | Self::Biller(..)
             | Self::KeptMethods(_)
             | Self::CredentialCutOff(_)
+            | Self::Restore
             | Self::Setting(..)
             | Self::EarlierTenant(_)
             | Self::LendingCap(..)

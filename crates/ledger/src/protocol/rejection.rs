@@ -1029,8 +1029,8 @@ generate::rejections! {
             now: Time,
         },
         #[code("DEVICE_KEY_NOT_FOUND", 662, NOT_FOUND)]
-        #[error("the wallet has no such device key")]
-        #[action("It was removed, or the password has changed. Pay by password, with the same idempotency key, and enrol the device again.")]
+        #[error("the wallet has no such device key, or the key needs confirming after a restore")]
+        #[action("Pay by password, with the same idempotency key. If the key is listed with `needs_confirmation`, have the device sign a call that carries the password. Otherwise it was removed or the password has changed, so enrol the device again.")]
         DeviceKeyNotFound,
         #[code("TOO_MANY_DEVICE_KEYS", 663, PRECONDITION)]
         #[error("a wallet has at most 5 device keys")]

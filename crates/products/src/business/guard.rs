@@ -1,17 +1,28 @@
 //! Brings a protected wallet's debits to its record, unless the product that debits has approved them.
 
 use ledger::{
-    AccountId, AccountKind, Debit, DebitId, DecodedRecord, Guard, Order, OrderId, Present,
-    Rejection, Report, Signed, TenantId,
+    AccountId, AccountKind, Command, Debit, DebitId, DecodedRecord, Directory, Guard, Order,
+    OrderId, Present, Rejection, Report, Signed, TenantId, codec,
 };
 
 use crate::customer::wallet::guard;
-use crate::customer::{Body, Identity};
+use crate::customer::{Action, Body, Identity, OldKey, old_access};
 use crate::event::repayment::Kind;
 use crate::model::ids::{Wallet, is_closure, record_id};
 use crate::{credit, repayment};
 
 pub(super) struct WalletGuard;
+
+/// Whether a command has a record check its password.
+#[cold]
+fn carries_password(command: &Command, record: OrderId) -> bool {
+    let Command::Act { order, action } = command.bare() else { return false };
+    *order == record
+        && codec::get_hot(action).is_ok_and(|action: Action| {
+            matches!(action, Action::Prove(_))
+                || matches!(action, Action::Wallet(action) if action.proof().is_some())
+        })
+}
 
 impl Guard for WalletGuard {
     fn record(&self, tenant: TenantId, wallet: AccountId) -> OrderId {
@@ -62,9 +73,21 @@ impl Guard for WalletGuard {
             || body.identity != Identity::UNKNOWN
     }
 
-    fn with_device_key(&self, record: &Order, signed: &Signed) -> Option<DecodedRecord> {
+    fn with_device_key(
+        &self,
+        record: &Order,
+        signed: &Signed,
+        command: &Command,
+    ) -> Option<DecodedRecord> {
         let body = Box::new(Body::of(record));
-        if body.has_device_key(signed) { Some(body) } else { None }
+        let may_sign = !body.needs_confirmation(OldKey::Device(signed.key))
+            || carries_password(command, record.id);
+        if may_sign && body.has_device_key(signed) { Some(body) } else { None }
+    }
+
+    fn after_restore(&self, order: &Order, directory: &Directory) -> Option<Vec<u8>> {
+        let record = Some(order).filter(|it| it.kind() == AccountKind::Customer)?;
+        old_access::after_restore(record, directory)
     }
 
     fn approve(

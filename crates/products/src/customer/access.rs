@@ -16,6 +16,7 @@ use ledger::{AccountId, Effect, Order, Present, Rejection, Step, Time};
 pub use ledger::CredentialKind;
 
 use super::body::Body;
+use super::old_access::OldKey;
 use crate::event::EventKind;
 use crate::handle::Handle;
 
@@ -135,6 +136,8 @@ pub enum AccessAction {
     SetHandle(Option<Handle>),
     /// Counts a lookup of a handle by one of the wallet's sessions. It does not say which handle.
     CountLookup,
+    /// Gives a merchant key from before a restore all its rights again.
+    Confirm(CredentialId),
 }
 
 impl AccessAction {
@@ -171,7 +174,15 @@ impl AccessAction {
             Self::Revoke(id) => {
                 let place = access.credentials.iter().position(|one| one.id == id);
                 access.credentials.remove(place.ok_or(Rejection::CredentialNotFound)?);
+                body.drop_unconfirmed(OldKey::Merchant(id));
                 Ok(body.step().with(Effect::Revoked(account)))
+            }
+            Self::Confirm(id) => {
+                let mut all = access.credentials.iter();
+                all.find(|one| one.id == id).ok_or(Rejection::CredentialNotFound)?;
+                let is_news = body.drop_unconfirmed(OldKey::Merchant(id));
+                // Gateways have cached it as unconfirmed.
+                Ok(body.step().with(is_news.then_some(Effect::Revoked(account))))
             }
             Self::SetProfile { display_name, return_url } => {
                 let profile = &mut access.profile;

@@ -10,6 +10,7 @@ use super::cards::CardFunding;
 use super::counters::{Count, Counters};
 use super::findings::Findings;
 use super::identity::Identity;
+use super::old_access::OldKey;
 use super::owner::Owner;
 use super::password::Password;
 use super::{access, bill_links, cards, cycle, handles, reminder, wallet};
@@ -90,6 +91,8 @@ pub struct Body {
     pub(super) debit_lost_at: Time,
     /// `None` if the owner has neither set a password nor chosen a method since methods need enabling.
     pub(super) methods: Option<wallet::Methods>,
+    /// The keys from before the latest restore that nobody has confirmed.
+    pub(super) unconfirmed: Vec<OldKey>,
 }
 
 impl Body {
@@ -124,6 +127,7 @@ impl Body {
             payout_lost_at: Time(0),
             debit_lost_at: Time(0),
             methods: None,
+            unconfirmed: Vec::new(),
         }
     }
 

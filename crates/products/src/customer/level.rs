@@ -45,6 +45,7 @@ impl Leveled for Action {
             Self::Access(AccessAction::SetHandle(_) | AccessAction::CountLookup) => {
                 Feature::Handles.level()
             }
+            Self::Access(AccessAction::Confirm(_)) => Feature::RestoredAccess.level(),
             Self::Access(_) => Feature::Sessions.level(),
             Self::BillLink(_) => Feature::HouseholdBills.level(),
             Self::Service(action) => action.level(),

@@ -242,7 +242,7 @@ fn ask(
         Action::Password { old, new } => return password::change(body, old, new, present),
         Action::Wallet(action) => return action.run(body, order, present),
         Action::BillLink(action) => return action.run(body, order, present),
-        Action::Prove(proof) => return password::prove(body, proof, now),
+        Action::Prove(proof) => return password::prove(body, proof, present),
         Action::Pay(wanted) => return payment::requested(&mut body, wanted, order, present),
         Action::Identify(identity) if identity.is_sound() => body.identity = identity,
         Action::Identify(_) => return Err(Rejection::InvalidCommand),

@@ -106,9 +106,9 @@ impl Body {
 }
 
 /// Checks the password. A successful check can be used once within [`SHOWN_MS`].
-pub(super) fn prove(body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
-    verify(body, proof, now, |mut body| {
-        body.shown_until = now.plus_ms(SHOWN_MS);
+pub(super) fn prove(body: Body, proof: Proof, present: Present<'_>) -> Result<Step, Rejection> {
+    verify(body, proof, present, |mut body| {
+        body.shown_until = present.now.plus_ms(SHOWN_MS);
         Ok(body.step())
     })
 }
@@ -117,11 +117,15 @@ pub(super) fn prove(body: Body, proof: Proof, now: Time) -> Result<Step, Rejecti
 pub(super) fn verify(
     body: Body,
     proof: Proof,
-    now: Time,
+    present: Present<'_>,
     then: impl FnOnce(Body) -> Result<Step, Rejection>,
 ) -> Result<Step, Rejection> {
-    match body.password.ok_or(Rejection::PasswordNotSet)?.shown(proof, now) {
-        (password, Ok(())) => then(Body { password: Some(password), ..body }),
+    match body.password.ok_or(Rejection::PasswordNotSet)?.shown(proof, present.now) {
+        (password, Ok(())) => {
+            let mut body = Body { password: Some(password), ..body };
+            let confirmed = body.confirm_signer(present);
+            Ok(then(body)?.report(confirmed))
+        }
         (password, Err(why)) => Ok(tried(body, password, Some(why))),
     }
 }

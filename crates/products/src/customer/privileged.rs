@@ -25,6 +25,8 @@ pub(super) fn of_input(order: &Order, input: Input<'_>) -> Option<Privileged> {
         of_key(id, "created")?
     } else if let Action::Access(AccessAction::Revoke(id)) = action {
         of_key(id, "revoked")?
+    } else if let Action::Access(AccessAction::Confirm(id)) = action {
+        of_key(id, "confirmed")?
     } else if let Action::Wallet(WalletAction::Enrol { .. }) = action {
         (AuditAction::ApiKey, format!("device key {} created", body()?.device_keys().last()?.id))
     } else if let Action::Wallet(WalletAction::RevokeKey(id)) = action {

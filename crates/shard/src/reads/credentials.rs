@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use consensus::{Replica, RevocationsAfter};
 use ledger::{AccountId, TenantId, Time};
-use products::customer::Body;
+use products::customer::{Body, OldKey};
 use wire::Failure;
 use wire::convert::customer_of;
 use wire::proto::cluster::read_reply::Answer;
@@ -32,6 +32,9 @@ pub(super) async fn answer(
     let credentials = stored.filter(|it| it.created >= cut_off).map(|it| LiveCredential {
         id: it.id.0,
         expires_ms: it.expires.map_or(u64::MAX, |time| time.0),
+        needs_confirmation: body
+            .as_ref()
+            .is_some_and(|body| body.needs_confirmation(OldKey::Merchant(it.id))),
     });
     Ok(Answer::Credentials(CredentialsAnswer {
         credentials: credentials.collect(),

@@ -1,11 +1,11 @@
 //! Customer sessions, merchant keys and payee profiles: their requests and responses.
 
 use ledger::{AccountId, Command, Key, TenantId, Time};
-use products::customer::Action;
 use products::customer::access::{
     AccessAction, Credential, CredentialId, CredentialKind, NAME_BYTES_MAX, RETURN_URL_BYTES_MAX,
     SESSION_MS_MAX,
 };
+use products::customer::{Action, Body, OldKey};
 use products::handle::{HANDLE_FORMS, Handle};
 use prost_types::{Duration, Timestamp};
 
@@ -84,17 +84,21 @@ impl AccessChange {
         context: TenantContext<'_>,
     ) -> Result<(Self, CredentialId), Refusal> {
         let (key, tenant) = (key(&asked.idempotency_key)?, context.tenant);
-        let parts = asked.name.split_once(CREDENTIALS);
-        let Some((account, Ok(id))) = parts.map(|(account, id)| (account, id.parse())) else {
-            let expected = "accounts/acc_…/credentials/cred_ and 16 hexadecimal digits";
-            // The error omits the value, because a caller may have sent the secret.
-            return Err(Refusal::field(
-                "name",
-                format!("is not a credential; expected {expected}"),
-            ));
-        };
-        let account = super::named_account("name", account, context)?;
+        let (account, id) = credential_name(&asked.name, context)?;
         Ok((Self { account, action: AccessAction::Revoke(id), key, tenant }, id))
+    }
+
+    pub fn confirm(
+        asked: &v1::ConfirmMerchantKeyRequest,
+        context: TenantContext<'_>,
+    ) -> Result<Self, Refusal> {
+        let (key, tenant) = (key(&asked.idempotency_key)?, context.tenant);
+        let (account, id) = credential_name(&asked.name, context)?;
+        if id.kind() != CredentialKind::MerchantKey {
+            let why = format!("{id} is a session, which a restore ends; create a new one");
+            return Err(Refusal::field("name", why));
+        }
+        Ok(Self { account, action: AccessAction::Confirm(id), key, tenant })
     }
 
     /// Parses a request to change a payee's profile. The caller validates the URL.
@@ -161,6 +165,19 @@ impl AccessChange {
     }
 }
 
+fn credential_name(
+    name: &str,
+    context: TenantContext<'_>,
+) -> Result<(AccountId, CredentialId), Refusal> {
+    let parts = name.split_once(CREDENTIALS);
+    let Some((account, Ok(id))) = parts.map(|(account, id)| (account, id.parse())) else {
+        let expected = "accounts/acc_…/credentials/cred_ and 16 hexadecimal digits";
+        // The error omits the value, because a caller may have sent the secret.
+        return Err(Refusal::field("name", format!("is not a credential; expected {expected}")));
+    };
+    Ok((super::named_account("name", account, context)?, id))
+}
+
 /// Reads a route of the wallet. It may come from a crafted link, and goes into an address beside a session's secret.
 pub fn wallet_route(route: &str) -> Result<&str, Refusal> {
     let is_plain = |it: u8| it.is_ascii_alphanumeric() || b"_./-".contains(&it);
@@ -197,8 +214,14 @@ fn text(fields: &mut Fields<'_>, field: &'static str, value: &str, bytes_max: us
     value.to_owned()
 }
 
+/// One of a record's credentials.
 #[must_use]
-pub fn credential(account: AccountId, credential: &Credential) -> v1::Credential {
+pub fn stored_credential(record: &Body, stored: &Credential) -> v1::Credential {
+    let needs_confirmation = record.needs_confirmation(OldKey::Merchant(stored.id));
+    v1::Credential { needs_confirmation, ..credential(record.account, stored) }
+}
+
+fn credential(account: AccountId, credential: &Credential) -> v1::Credential {
     let kind = match credential.id.kind() {
         CredentialKind::Session => v1::CredentialKind::CustomerSession,
         CredentialKind::MerchantKey => v1::CredentialKind::MerchantKey,
@@ -212,5 +235,6 @@ pub fn credential(account: AccountId, credential: &Credential) -> v1::Credential
         label: credential.label.clone(),
         create_time: Some(timestamp(credential.created)),
         expire_time: credential.expires.map(timestamp),
+        needs_confirmation: false,
     }
 }

@@ -143,6 +143,10 @@ pub enum Forbidden {
         "`old_password` is missing; send it, or set a first password with the tenant's API key or a session that has `can_set_first_password`"
     )]
     FirstPassword,
+    #[error(
+        "the merchant key is from before a restore of the cluster, and only takes payments; ask the tenant to confirm it (`paycore merchant-key confirm`)"
+    )]
+    UnconfirmedKey,
 }
 
 impl Refusal {

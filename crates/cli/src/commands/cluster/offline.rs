@@ -1,5 +1,7 @@
 //! `paycore cluster check-backup` and `paycore cluster restore`. Neither needs a running cluster.
 
+mod checklist;
+mod old_cluster;
 mod raise;
 
 use std::path::{Path, PathBuf};
@@ -7,9 +9,11 @@ use std::path::{Path, PathBuf};
 use consensus::NodeConfig;
 use consensus::backup::{Folder, RestoreError, RestoreId, open_restored, restore_node};
 use jiff::Timestamp;
+use ledger::{Books, Directory, Shards};
 use serde::Serialize;
 use tempfile::TempDir;
 
+use self::checklist::Checklist;
 use crate::archive_check::Report;
 use crate::backup::store::{Store, is_store, locate};
 use crate::backup::{self, Manifest, time_text};
@@ -215,6 +219,9 @@ struct Ready {
     /// For a continuous backup: everything acknowledged before this time is restored.
     #[serde(skip_serializing_if = "Option::is_none")]
     complete_until: Option<String>,
+    /// Only for the first node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repeat: Option<Checklist>,
 }
 
 #[derive(Debug, Serialize)]
@@ -226,14 +233,15 @@ struct Group {
 
 impl Show for Ready {
     fn text(&self, paint: Paint) -> String {
-        let Self { node, data, birth, cut, groups, drill, until, complete_until } = self;
+        let Self { node, data, birth, cut, groups, drill, until, complete_until, repeat } = self;
         let reach = complete_until
             .as_ref()
             .map_or(format!("cut {cut}"), |time| format!("complete until {time}"));
         let drill = if *drill { " · drill: banks and webhooks are not called" } else { "" };
         let until = until.as_ref().map(|until| format!(" --until {until}")).unwrap_or_default();
+        let repeat = repeat.as_ref().map(|it| format!("\n{it}")).unwrap_or_default();
         format!(
-            "{} node {node} in {} · {reach} · {} ledgers{drill}\nrestore the other nodes with: --restore-id {birth}{until}",
+            "{} node {node} in {} · {reach} · {} ledgers{drill}{repeat}\nrestore the other nodes with: --restore-id {birth}{until}",
             paint.good("restored"),
             data.display(),
             groups.len(),
@@ -247,19 +255,7 @@ pub(super) fn restore(
     invocation: &Invocation,
 ) -> Result<(), Failure> {
     let config = config(order, topology)?;
-    // Check this before the replay, which may take long.
-    if std::fs::read_dir(order.data)
-        .is_ok_and(|mut entries| entries.any(|it| it.is_ok_and(|it| !backup::is_work(&it.path()))))
-    {
-        return Err(not_restored(&RestoreError::NotEmpty(order.data.to_owned())));
-    }
-    check_restore_id(order, &config, invocation)?;
-    if order.birth.is_some() && order.point.until.is_none() && is_store(&locate(order.dir)?) {
-        return Err(Failure::usage(
-            "--until is missing, so this node could be restored to a different time",
-        )
-        .with_hint("pass both flags that the first node's restore printed"));
-    }
+    check_before_replay(order, &config, topology, invocation)?;
     let source = Source::open(order.dir, order.point, &scratch(order)?)?;
     let Source { dir, manifest, times, .. } = &source;
     if config.shards.count() != manifest.shards {
@@ -278,6 +274,8 @@ pub(super) fn restore(
             .and_then(|mut file| file.record(&settings, &FixedSettings::default()));
         recorded.map(drop).map_err(|why| std::io::Error::other(why.to_string()))
     };
+    let old = old_directory(&folders, config.shards)?;
+    old_cluster::check_stopped(order, topology, &old)?;
     let calls_banks = !topology.banks.is_empty() && !settings.is_drill();
     let raise = raise::needed(&folders, config.shards, birth, calls_banks, invocation)?;
     let restored =
@@ -287,6 +285,8 @@ pub(super) fn restore(
         index: restored.index,
         digest: hex::encode(restored.digest.to_be_bytes()),
     });
+    let complete_until = times.map(|(_, complete_ms)| time_text(complete_ms));
+    let lost_since = complete_until.clone().unwrap_or_else(|| manifest.taken_at.clone());
     invocation.screen.show(&Ready {
         node: order.node,
         data: order.data.to_path_buf(),
@@ -295,8 +295,41 @@ pub(super) fn restore(
         groups: groups.collect(),
         drill: settings.is_drill(),
         until: times.map(|(until_ms, _)| time_text(until_ms)),
-        complete_until: times.map(|(_, complete_ms)| time_text(complete_ms)),
+        complete_until,
+        repeat: order.birth.is_none().then(|| Checklist::new(lost_since, &old)),
     })
+}
+
+/// The checks that need nothing from the backup, whose replay may take long.
+fn check_before_replay(
+    order: &RestoreRequest<'_>,
+    config: &NodeConfig,
+    topology: &Topology,
+    invocation: &Invocation,
+) -> Result<(), Failure> {
+    if std::fs::read_dir(order.data)
+        .is_ok_and(|mut entries| entries.any(|it| it.is_ok_and(|it| !backup::is_work(&it.path()))))
+    {
+        return Err(not_restored(&RestoreError::NotEmpty(order.data.to_owned())));
+    }
+    check_restore_id(order, config, invocation)?;
+    if !is_store(&locate(order.dir)?) {
+        return Ok(());
+    }
+    if order.birth.is_some() && order.point.until.is_none() {
+        return Err(Failure::usage(
+            "--until is missing, so this node could be restored to a different time",
+        )
+        .with_hint("pass both flags that the first node's restore printed"));
+    }
+    old_cluster::check_stopped(order, topology, &Directory::default())
+}
+
+/// The directory of the cluster that was backed up.
+fn old_directory(folders: &[Folder], shards: Shards) -> Result<Directory, Failure> {
+    let meta = folders.last().map(|meta| meta.read(Books { shard: shards.meta(), shards }));
+    let meta = meta.transpose().map_err(|why| Failure::coded("BACKUP_DAMAGED", why.to_string()))?;
+    Ok(meta.map(|meta| meta.directory().clone()).unwrap_or_default())
 }
 
 /// The directory for replaying a store. The data directory has room, and may be the only writable

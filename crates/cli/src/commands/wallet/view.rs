@@ -55,10 +55,11 @@ impl View {
         lines.extend(all.standing_authorizations.iter().map(|one| Self::standing(one).text));
         lines.extend(all.device_keys.iter().map(|key| {
             format!(
-                "{}  device key {:?}, since {}",
+                "{}  device key {:?}, since {}{}",
                 id(&key.name),
                 key.label,
-                field(&to_json(key), "create_time")
+                field(&to_json(key), "create_time"),
+                if key.needs_confirmation { ", unconfirmed since a restore" } else { "" }
             )
         }));
         lines.extend(all.limits.iter().map(|v1::WalletLimit { name, max, left, .. }| {

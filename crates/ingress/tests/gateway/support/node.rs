@@ -242,6 +242,7 @@ impl FakeNode {
                 let live = body.credentials(Time(0)).map(|it| LiveCredential {
                     id: it.id.0,
                     expires_ms: it.expires.map_or(u64::MAX, |time| time.0),
+                    needs_confirmation: false,
                 });
                 let credentials = live.collect();
                 Some(Told::Credentials(CredentialsAnswer { credentials, lease: None }))

@@ -112,6 +112,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::ErasedAliases(_)
         | Name::CredentialCutOff(_)
         | Name::KeyIssuer(_)
+        | Name::Restore
         | Name::EnvelopesMoved
         | Name::EarlierTenant(_) => return None,
         Name::RevokedKey(name, _) if *record != Record::Leaked => api_key(name, &Record::Gone),

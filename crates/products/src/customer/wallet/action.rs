@@ -79,7 +79,7 @@ impl WalletEvent {
 }
 
 impl WalletAction {
-    const fn proof(&self) -> Option<Proof> {
+    pub(crate) const fn proof(&self) -> Option<Proof> {
         match *self {
             Self::Unprotect(proof)
             | Self::Consent(proof, _)
@@ -105,9 +105,9 @@ impl WalletAction {
     ) -> Result<Step, Rejection> {
         body.drop_expired(present.now);
         match self.proof() {
-            Some(proof) => password::verify(body, proof, present.now, |body| {
-                self.change(body, record, present)
-            }),
+            Some(proof) => {
+                password::verify(body, proof, present, |body| self.change(body, record, present))
+            }
             None => self.change(body, record, present),
         }
     }

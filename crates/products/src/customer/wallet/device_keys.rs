@@ -1,10 +1,12 @@
 //! Device keys: the public keys of a customer's phones, whose signatures stand in for the password when the customer pays or consents.
 //!
 //! A key is enrolled with the password, and ends with it. It never counts as a password check, so it can loosen no protection.
+//! After a restore, it signs only calls that carry the password, and the first right one confirms it.
 
 use bincode::{Decode, Encode};
-use ledger::{DeviceKeyId, Effect, Plant, Present, Rejection, Signed, Time};
+use ledger::{DeviceKeyId, Effect, Plant, Present, Rejection, Report, Signed, Time};
 
+use crate::customer::OldKey;
 use crate::customer::body::Body;
 use crate::event::wallet::WalletEvent;
 use crate::message::consent::Method;
@@ -63,11 +65,18 @@ impl Body {
     pub(super) fn signer(&self, present: Present<'_>) -> Result<Option<DeviceKeyId>, Rejection> {
         let Some(signed) = present.signed_by(self.account) else { return Ok(None) };
         self.check_unlocked(present.now)?;
-        if self.has_device_key(&signed) {
+        if self.has_device_key(&signed) && !self.needs_confirmation(OldKey::Device(signed.key)) {
             Ok(Some(signed.key))
         } else {
             Err(Rejection::AuthorizationNeeded)
         }
+    }
+
+    /// Confirms the key that has signed the running request, whose password is right. The owner hears of it as of a new key.
+    pub(in crate::customer) fn confirm_signer(&mut self, present: Present<'_>) -> Option<Report> {
+        let signed = present.signed_by(self.account).filter(|it| self.has_device_key(it))?;
+        let is_news = self.drop_unconfirmed(OldKey::Device(signed.key));
+        WalletEvent::KeyCreated(signed.key).to(self.account).filter(|_| is_news)
     }
 
     /// Enrols a key, in place of an earlier enrolment of it. Returns the events.
@@ -82,7 +91,11 @@ impl Body {
             old.id == new.id || old.device.public_key.x == new.device.public_key.x
         });
         if self.device_keys.len() >= DEVICE_KEYS_MAX {
-            return Err(Rejection::TooManyDeviceKeys);
+            // An app that answers a refused signature with a new key must find room for it.
+            let mut ids = self.device_keys.iter().map(|key| key.id);
+            let oldest = ids.find(|id| self.needs_confirmation(OldKey::Device(*id)));
+            let oldest = oldest.ok_or(Rejection::TooManyDeviceKeys)?;
+            events.extend(self.remove_device_keys(|old| old.id == oldest));
         }
         events.extend(WalletEvent::KeyCreated(new.id).to(self.account).map(Effect::Report));
         self.device_keys.push(new);
@@ -96,6 +109,9 @@ impl Body {
         is_removed: impl Fn(&DeviceKey) -> bool,
     ) -> Vec<Effect> {
         let removed: Vec<_> = self.device_keys.extract_if(.., |key| is_removed(key)).collect();
+        for key in &removed {
+            self.drop_unconfirmed(OldKey::Device(key.id));
+        }
         if !removed.is_empty() {
             self.wallet.authorized.retain(|one| one.method != Method::DeviceKey);
             self.consents.clear();

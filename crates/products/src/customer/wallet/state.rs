@@ -160,6 +160,15 @@ impl Body {
         self.drop_standing(|_| true);
     }
 
+    /// Ends every authorization but the standing ones that name their payee.
+    pub(in crate::customer) fn end_open_authorizations(&mut self) {
+        self.wallet.authorized.clear();
+        self.consents.clear();
+        self.drop_standing(|one| {
+            matches!(one.terms.scope, Scope::PaymentCode | Scope::CreditCode(_))
+        });
+    }
+
     /// A standing authorization pays while nobody looks, so its end is reported.
     pub(in crate::customer) fn revoke_all_and_report(
         &mut self,

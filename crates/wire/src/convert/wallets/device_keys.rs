@@ -74,6 +74,7 @@ pub(super) fn view(
         credential_id: URL_SAFE_NO_PAD.encode(&device.credential_id),
         create_time: Some(timestamp(*created)),
         replayed: false,
+        needs_confirmation: false,
     }
 }
 

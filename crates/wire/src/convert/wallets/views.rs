@@ -5,7 +5,7 @@ use products::BusinessDate;
 use products::customer::wallet::{
     Allowance, AuthorizationId, Authorized, Method, Payee, Scheduled, Scope, Standing, WalletEvent,
 };
-use products::customer::{Body, Count};
+use products::customer::{Body, Count, OldKey};
 
 use super::device_keys;
 use crate::convert::credit::shown_instalments;
@@ -47,7 +47,10 @@ pub fn protection(
         device_keys: body
             .device_keys()
             .iter()
-            .map(|key| device_keys::view(account.id, key))
+            .map(|key| v1::DeviceKey {
+                needs_confirmation: body.needs_confirmation(OldKey::Device(key.id)),
+                ..device_keys::view(account.id, key)
+            })
             .collect(),
     }
 }
