@@ -217,6 +217,7 @@ CALLS = [
          lambda t: f"service-order complete {t.made} --item Rental=1", (ORDER.step, CONFIRM.step)),
     Call("create a session", "CreateCustomerSession", lambda t: keyed(account=t.made), lambda t: f"session create {t.made}",
          (("OpenAccount", lambda _: keyed(currency_code="CNY", is_protected=True)),)),
+    Call("confirm a merchant key", "ConfirmMerchantKey", lambda t: keyed(name=t.made), before=(MERCHANT_KEY,)),
     Call("check a password", "CheckPassword", lambda t: keyed(account=t.world.with_password, password=PASSWORD), is_heavy=True),
     Call("set an account's metadata", "SetAccountMetadata", lambda t: keyed(name=t.made, metadata={"tier": "gold"}), before=(SPARE,)),
     FREEZE,

@@ -60,6 +60,16 @@ export const openWallet = ({ name }: Account) =>
     },
   });
 
+export const confirmMerchantKey = ({ name }: Credential) =>
+  action({
+    title: t('Confirm the merchant key', '确认商户密钥'),
+    hint: t('It is from before a restore, and only takes payments. Confirm it unless you revoked it after the backup.', '该密钥创建于集群恢复之前，目前只能收款。若备份之后未曾吊销它，请予以确认。'),
+    isPrivileged: true,
+    fields: {},
+    command: (_, key) => paycore('merchant-key confirm', [name], {}, key),
+    run: (_, key) => post(`${name}:confirm`, {}, key),
+  });
+
 export const revokeCredential = ({ name, kind, label }: Credential) =>
   action({
     title: kind === 'merchant_key' ? t('Revoke the merchant key', '吊销商户密钥') : t('Revoke the session', '吊销会话'),

@@ -55,7 +55,7 @@ export interface Posting {
 export interface Summary { opening: Money; closing: Money; lines: { side: string; amount: Money }[] }
 export interface Card { name: string; bank: string; brand: string; last_four: string; label: string; funding?: 'credit' | 'debit' }
 export interface Customer { cards: Card[]; class: number; is_name_checked: boolean; is_face_checked: boolean; birth_date?: string }
-export interface DeviceKey { name: string; public_key: string; label?: string; credential_id?: string; create_time: string }
+export interface DeviceKey { name: string; public_key: string; label?: string; credential_id?: string; create_time: string; needs_confirmation?: boolean }
 export interface Security {
   freeze_orders?: (Freeze & { reference: string })[];
   password: { is_set: boolean; attempts_left: number; unlock_time?: string }; protection: { is_protected: boolean; device_keys?: DeviceKey[]; enabled_methods?: string[] };
@@ -65,7 +65,7 @@ export interface Security {
 }
 
 export interface Payee { display_name: string; return_url?: string; handle?: string }
-export interface Credential { name: string; kind: string; label: string; create_time: string; expire_time?: string }
+export interface Credential { name: string; kind: string; label: string; create_time: string; expire_time?: string; needs_confirmation?: boolean }
 export interface IssuedCredential { secret: string; wallet_url?: string }
 
 export interface Leg { debit_account: string; credit_account: string; amount: Money; state?: string }

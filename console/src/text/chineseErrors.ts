@@ -47,7 +47,7 @@ export const ERRORS: Record<string, string> = {
   SIGNATURE_INVALID: '设备签名无效，请重新签名或改用支付密码。',
   SIGNATURE_EXPIRED: '设备签名已过期，请重新签名或改用支付密码。',
   METHOD_NOT_ENABLED: '用户尚未开启这种验证方式。',
-  DEVICE_KEY_NOT_FOUND: '钱包没有这个设备密钥，可能已被移除。',
+  DEVICE_KEY_NOT_FOUND: '钱包没有这个设备密钥，或该密钥在集群恢复后尚待确认。',
   TOO_MANY_DEVICE_KEYS: '钱包的设备密钥已达上限，请先移除一个。',
   AUTHORIZATION_NEEDED: '钱包已开启保护，此操作须先由用户授权。',
   CLOSURE_UNDER_WAY: '钱包已收到强制销户通知。',

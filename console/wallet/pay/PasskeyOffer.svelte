@@ -15,6 +15,13 @@
         <Status tone="good" title={t('Your passkey is ready', '通行密钥已开通')} text={t('You can remove it under Me, Passkeys.', '可在“我的 > 通行密钥”中移除。')} />
       </div>
       <button class="primary" onclick={() => offer.close()}>{t('Done', '完成')}</button>
+    {:else if offer.paused}
+      <Status
+        tone="passkey" title={t('Your passkey is paused', '通行密钥已暂停')}
+        text={t('After an outage, each passkey has to be confirmed once with the password.', '系统故障恢复后，每个通行密钥都需凭支付密码确认一次。')}
+      />
+      <Form verb={t('Resume the passkey', '恢复通行密钥')} run={() => offer.accept()} />
+      <button class="plain" onclick={() => offer.close()}>{t('Not now', '暂不恢复')}</button>
     {:else}
       <Status
         tone="passkey" title={t('Pay faster next time', '下次付款更快捷')}

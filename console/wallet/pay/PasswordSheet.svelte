@@ -11,14 +11,14 @@
   import Keypad from './Keypad.svelte';
   import Receipt from './Receipt.svelte';
   import { type Confirmation, isSignable } from './confirmation';
-  import { ownKey } from './passkey';
+  import { payingKey } from './passkey';
   import { sheet } from './sheet.svelte';
 
   let { shown }: { shown: Confirmation } = $props();
   // It is read once, and not again after each write.
   const security: Query<Security> = new Query(() => session.account, async () => security.data ?? recentSecurity());
   const keys = $derived(security.data && (security.data.protection.device_keys ?? []));
-  const passkey = $derived(isSignable(shown) ? ownKey(keys) : undefined);
+  const passkey = $derived(isSignable(shown) ? payingKey(keys) : undefined);
   // The API does not say whose account is frozen.
   const frozen = query<Security>(() => (sheet.stage === 'failed' && sheet.code === 'ACCOUNT_FROZEN' ? `${session.account}/security` : ''));
   const isOwnFreeze = $derived(frozen.data?.freezes.length);

@@ -42,6 +42,9 @@ export async function isSupported(): Promise<boolean> {
 /** Which of a wallet's keys this browser has made. */
 export const ownKey = (keys: DeviceKey[] = []) => keys.find(({ credential_id }) => credential_id && credential_id === localStorage.getItem(item()));
 
+/** That key, unless a restore of the ledger has paused it. */
+export const payingKey = (keys: DeviceKey[] = []) => ownKey(keys.filter((key) => !key.needs_confirmation));
+
 export const forgetOwnKey = () => localStorage.removeItem(item());
 
 /** Makes a passkey, and returns the body that enrols it, less the password. */
@@ -64,7 +67,7 @@ export async function createKey(): Promise<object> {
 }
 
 /** Signs a request byte for byte, as `post` will send it. Undefined if the customer or the device declines. */
-export async function sign({ name, public_key, credential_id = '' }: DeviceKey, { path, key, body }: Entry, signal: AbortSignal): Promise<Signed | undefined> {
+export async function sign({ name, public_key, credential_id = '' }: DeviceKey, { path, key, body }: Pick<Entry, 'path' | 'key' | 'body'>, signal?: AbortSignal): Promise<Signed | undefined> {
   const expires = String((await logTime()) + LIFE_MS);
   const message = ['paycore-signature/1', name, expires, `POST /v1/${path}`, key, stringify(body)].join('\n');
   const publicKey: PublicKeyCredentialRequestOptions = {

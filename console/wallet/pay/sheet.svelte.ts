@@ -15,7 +15,7 @@ import { caught } from '../text/problems';
 import { type Confirmation, isSignable } from './confirmation';
 import { type Entry, journal } from './journal';
 import { offer } from './offer.svelte';
-import { forgetOwnKey, sign } from './passkey';
+import { forgetOwnKey, ownKey, sign } from './passkey';
 
 /** These refuse the caller before the ledger is asked, so they say nothing about an earlier attempt. */
 const REFUSALS = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
@@ -89,7 +89,7 @@ class Sheet {
     }
     if (epoch !== this.#epoch) return;
     const isPaid = await this.#begin(entry, entry.password && entry.password !== 'check' ? { ...entry.body, password } : entry.body);
-    if (isPaid && offersPasskey) offer.open(password);
+    if (isPaid && offersPasskey) offer.open(password, ownKey(keys));
   }
 
   async submitSigned(key: DeviceKey) {

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { createMerchantKey, openWallet, revokeCredential } from '../../actions/credentials';
+  import { confirmMerchantKey, createMerchantKey, openWallet, revokeCredential } from '../../actions/credentials';
   import type { Account, Credential } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { query } from '../../state/query.svelte';
@@ -28,7 +28,10 @@
           <td class="prose">{credential.label}</td>
           <td class="muted">{time(credential.create_time)}</td>
           <td class="muted">{credential.expire_time ? time(credential.expire_time) : t('Never', '长期')}</td>
-          <td class="number"><Act action={revokeCredential(credential)} text={t('Revoke', '吊销')} /></td>
+          <td class="number">
+            {#if credential.needs_confirmation}<Act action={confirmMerchantKey(credential)} text={t('Confirm', '确认')} />{/if}
+            <Act action={revokeCredential(credential)} text={t('Revoke', '吊销')} />
+          </td>
         {/snippet}
       </Table>
     {/snippet}

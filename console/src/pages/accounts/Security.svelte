@@ -56,7 +56,7 @@
         <dt>{t('Device keys', '设备密钥')}</dt>
         <dd>
           {#each protection.device_keys ?? [] as key (key.name)}
-            <p title={idOf(key.name)}><bdi>{key.label || idOf(key.name)}</bdi> · {key.credential_id ? t('passkey', '通行密钥') : t('app', '应用')} · {time(key.create_time).slice(0, 16)}</p>
+            <p title={idOf(key.name)}><bdi>{key.label || idOf(key.name)}</bdi> · {key.credential_id ? t('passkey', '通行密钥') : t('app', '应用')} · {time(key.create_time).slice(0, 16)}{key.needs_confirmation ? t(' · unconfirmed', ' · 待确认') : ''}</p>
           {:else}
             {t('None', '无')}
           {/each}

@@ -34,7 +34,7 @@
     {#snippet children({ device_keys: keys = [] })}
       <div class="list">
         {#each keys as key (key.name)}
-          {const added = $derived(time(key.create_time).slice(0, 10))}
+          {const added = $derived(key.needs_confirmation ? t('Paused', '已暂停') : time(key.create_time).slice(0, 10))}
           <Row icon="passkey" title={key.label || t('Unnamed device', '未命名设备')} note={key === own ? t(`This device · ${added}`, `本机 · ${added}`) : added}>
             <Form verb={t('Remove', '移除')} look="small danger" run={() => remove(key)} />
           </Row>
@@ -42,6 +42,9 @@
           <p class="empty">{t('You have no passkey.', '尚未开通通行密钥。')}</p>
         {/each}
       </div>
+      {#if keys.some((key) => key.needs_confirmation)}
+        <p class="warning">{t('After an outage, passkeys are paused. To resume one, pay with your password on its device. Remove any that you have lost.', '系统故障恢复后，通行密钥已暂停。在对应设备上用支付密码付款一次即可恢复；已丢失的设备请移除。')}</p>
+      {/if}
       {#await support then canAdd}
         {#if !canAdd}
           <p class="warning">{t('This browser cannot make a passkey here.', '当前浏览器无法在此创建通行密钥。')}</p>
