@@ -195,7 +195,8 @@ impl Follower {
         let is_move = |name: &Name| matches!(name, Name::Alias(_, it) if is_former_account(it));
         let have_moves_changed = known.alias_count() != before.alias_count()
             || known.changes(before.version()).any(|(_, name, _)| is_move(name));
-        let moves = have_moves_changed.then(|| Arc::new(AliasMoves::of(&known)));
+        let moves = have_moves_changed
+            .then(|| Arc::new(AliasMoves::of(&known, self.reads.pair_tags.trail_secret())));
         self.shared.known.send_if_modified(|shown| {
             let is_newest = Arc::ptr_eq(shown, before) || shown.version() <= known.version();
             if is_newest {

@@ -5,6 +5,7 @@
 
 use access::MacKey;
 use ledger::{Annotation, ObjectType, PairTag, Parent, Request, TenantId, codec, metadata_index};
+use wire::convert::TrailSecret;
 
 use crate::services::passwords::Passwords;
 
@@ -15,6 +16,11 @@ pub(crate) struct PairTags(Vec<MacKey>);
 impl PairTags {
     pub(crate) fn new(passwords: Option<&Passwords>) -> Self {
         Self(passwords.into_iter().flat_map(Passwords::stored_secrets).cloned().collect())
+    }
+
+    /// The secret for the aliases of erased accounts, which outlive them for the same reason.
+    pub(crate) fn trail_secret(&self) -> Option<TrailSecret> {
+        self.0.first().map(|secret| TrailSecret(secret.derive(b"erased alias", &[])))
     }
 
     /// Attaches the tags of a request's metadata. The ledger uses them if that is a wallet's.

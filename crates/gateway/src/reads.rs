@@ -18,6 +18,7 @@ mod lost_cursors;
 mod many;
 mod order_names;
 mod outcomes;
+mod owners;
 mod postings;
 mod renumbering;
 mod repayments;
@@ -186,14 +187,34 @@ impl Reads {
         Ok((limited.account, position))
     }
 
+    /// A payee's account. `of_any_tenant` needs [`ledger::Feature::CheckedPayees`].
+    pub(crate) async fn payee_account(
+        &self,
+        TenantId(tenant): TenantId,
+        id: AccountId,
+        of_any_tenant: bool,
+        deadline: Instant,
+    ) -> Result<Option<Account>, Status> {
+        let question =
+            Question::Account(AccountQuestion { of_any_tenant, ..about_account(id, tenant) });
+        let ask = Ask { link: self.link(id.slot()), stale_ok: false, question, deadline };
+        match self.ask(ask).await?.answer {
+            Some(Answer::Account(bytes)) => {
+                let limited: LimitedAccount = read(ledger::codec::get_hot(&bytes).ok())?;
+                Ok(Some(limited.account))
+            }
+            None => Ok(None),
+            Some(_) => read(None),
+        }
+    }
+
     async fn annotated_account(
         &self,
         TenantId(tenant): TenantId,
         id: AccountId,
         ReadOptions { stale_ok, deadline }: ReadOptions,
     ) -> Result<((LimitedAccount, v1::Position), Annotation), Status> {
-        let question =
-            Question::Account(AccountQuestion { account: sixteen(id.to_u128()), tenant });
+        let question = Question::Account(about_account(id, tenant));
         let reply =
             self.ask(Ask { link: self.link(id.slot()), stale_ok, question, deadline }).await?;
         let position = convert::position(reply.index, Time(reply.time_ms));
@@ -214,8 +235,7 @@ impl Reads {
         id: AccountId,
         deadline: Instant,
     ) -> Result<Option<Time>, Status> {
-        let question =
-            Question::Account(AccountQuestion { account: sixteen(id.to_u128()), tenant });
+        let question = Question::Account(about_account(id, tenant));
         let ask = Ask { link: self.link(id.slot()), stale_ok: false, question, deadline };
         Ok(self.ask(ask).await?.level_2_since_ms.map(Time))
     }
@@ -227,7 +247,7 @@ impl Reads {
         id: AccountId,
         ReadOptions { stale_ok, deadline }: ReadOptions,
     ) -> Result<(PendingBucket, v1::Position), Status> {
-        let question = Question::Bucket(AccountQuestion { account: sixteen(id.to_u128()), tenant });
+        let question = Question::Bucket(about_account(id, tenant));
         let reply =
             self.ask(Ask { link: self.link(id.slot()), stale_ok, question, deadline }).await?;
         let Some(Answer::Bucket(bucket)) = reply.answer else { return read(None) };
@@ -799,6 +819,10 @@ fn show(
 /// Fails on an answer that cannot be decoded, which means that the node runs a newer release.
 pub(crate) fn read<T>(answer: Option<T>) -> Result<T, Status> {
     answer.ok_or_else(|| status::failure(Failure::InvalidRecord, None))
+}
+
+fn about_account(id: AccountId, tenant: u32) -> AccountQuestion {
+    AccountQuestion { account: sixteen(id.to_u128()), tenant, of_any_tenant: false }
 }
 
 pub(crate) fn sixteen(bits: u128) -> bytes::Bytes {

@@ -244,15 +244,16 @@ impl Reader {
             return self.api.writer.shed_frame(count, priority, limit, caller, way);
         }
         let (writer, grant) = (Arc::clone(&self.api.writer), grant.clone());
+        let checks_payees = wanted.iter().any(Request::checks_payee);
         let start = async move {
-            let needs_reads = wanted.iter().any(Request::needs_reads);
+            let needs_reads = checks_payees || wanted.iter().any(Request::needs_reads);
             let transactions = needs_reads
                 .then(|| Transactions::among(wanted.iter().map(Request::transaction), &grant));
             let requests = read_except(&grant, wanted, late);
             writer.start_frame(requests, transactions, has_only_claims, caller, way).await;
         };
-        // The next frames must not wait for this one's verdicts.
-        if self.api.writer.has_risk_engine() && !has_only_claims {
+        // The next frames must not wait for this one's verdicts or payees.
+        if checks_payees || (self.api.writer.has_risk_engine() && !has_only_claims) {
             let _goes_on = runtime::spawn(start);
         } else {
             start.await;

@@ -2,7 +2,7 @@
 //!
 //! | Stage | What it does | Where |
 //! | --- | --- | --- |
-//! | Resolve | Reads what a transaction or a reversal leaves out | `transactions` |
+//! | Resolve | Reads what a transaction or a reversal leaves out, and the payee of a hold or a claim | `transactions`, `payees` |
 //! | Guard | Looks for the key under the former accounts of a moved alias, and at other sources of funds | `moved_aliases`, `credit_sources`, `rival_keys` |
 //! | Judge | Asks the risk engine | `risk` |
 //! | Attribute | Attaches the operator's audit record, a device's signature and the tags of metadata, and names a restricted credential | `operator_write`, `signed`, `pipeline` |
@@ -30,6 +30,7 @@ mod new_orders;
 mod old_keys;
 mod operator_write;
 mod other_scope;
+mod payees;
 mod pipeline;
 mod retries;
 mod risk;

@@ -368,6 +368,16 @@ features! {
         QuietBreakers,
         /// The operator's reset of a password leaves the cards' autopays, plans and shared reminders.
         ResetSchedules,
+        /// The owner's own change of the password leaves them too, and no new password ends the authorization of a service.
+        ChangedPasswords,
+        /// A gateway cannot read another tenant's account, so a hold or a claim can name a payee on another shard that cannot be paid.
+        CheckedPayees,
+        /// An erasure leaves no record of which aliases the account had, so a retry by one of them can pay from another account.
+        ErasedTrails,
+        /// A payment to another person in the payer's slot does not count for Pay Score.
+        StrangersInSlot,
+        /// A service order that is never completed keeps its deposit for ever.
+        ReturnedDeposits,
         /// An authorization of an envelope names no receivers, and pays any.
         AuthorizedReceivers,
         /// Customers' limits and minimum fees are the same number of minor units in every currency.

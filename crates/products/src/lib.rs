@@ -38,7 +38,7 @@ pub mod service_order;
 mod stored;
 pub mod tables;
 
-pub use business::{Business, recipients};
+pub use business::{Business, has_merchant, merchant_of, recipients};
 pub use event::risk::Judged;
 pub use event::{EventKind, WholeEvent};
 pub use message::household;

@@ -157,14 +157,14 @@ impl Client {
     }
 
     /// Tells the gateway which aliases the ids in this client's requests came from, so that a retry pays once although one of them
-    /// has moved. Put the payer first: only the first 64 count. A name that is no alias is left out. These replace what
-    /// [`Client::alias`] has remembered.
+    /// has moved. They count as if [`Client::alias`] had looked them up. A name that is no alias is left out.
     #[must_use]
     pub fn with_aliases<'a>(
         mut self,
         aliases: impl IntoIterator<Item = (&'a str, ledger::AccountId)>,
     ) -> Self {
-        self.credentials_mut().set_aliases(aliases);
+        self.resolved = Arc::new(self.resolved.copy());
+        aliases.into_iter().for_each(|(name, account)| self.resolved.remember(name, account));
         self
     }
 

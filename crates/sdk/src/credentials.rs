@@ -1,14 +1,14 @@
 //! The client's credentials: an API key that is sent with every call, and the tenant that it acts
 //! for.
 
-use ledger::{AccountId, TenantId};
+use ledger::TenantId;
 use tonic::metadata::{AsciiMetadataValue, MetadataValue};
 use tonic::service::Interceptor;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 use wire::additions::{self, Additions};
-use wire::convert::{ALIASES_HEADER, CredentialFault, HEADER_ALIASES_MAX, Refusal, read_alias};
+use wire::convert::{CredentialFault, Refusal};
 use wire::status;
 
 use crate::error::Error;
@@ -24,7 +24,6 @@ pub(crate) struct Credentials {
     tenant: Option<AsciiMetadataValue>,
     proof: Option<AsciiMetadataValue>,
     pub(crate) reason: Option<AsciiMetadataValue>,
-    aliases: Option<AsciiMetadataValue>,
 }
 
 impl Credentials {
@@ -51,42 +50,20 @@ impl Credentials {
         Ok(())
     }
 
-    pub(crate) fn set_aliases<'a>(
-        &mut self,
-        aliases: impl IntoIterator<Item = (&'a str, AccountId)>,
-    ) {
-        self.aliases = aliases_header(aliases);
-    }
-
-    /// Whether a session can carry them. A restricted credential may open none, and aliases belong to one call.
+    /// Whether a session can carry them. A restricted credential may open none.
     pub(crate) fn fit_session(&self) -> bool {
         let is_api_key = |header: &AsciiMetadataValue| header.as_bytes().starts_with(b"Bearer pk_");
-        self.aliases.is_none() && self.authorization.as_ref().is_none_or(is_api_key)
+        self.authorization.as_ref().is_none_or(is_api_key)
     }
 
     /// Adds the headers that an older gateway would ignore.
     pub(crate) fn find_additions(&self, found: &mut Additions) {
-        // Every field is named, so that a new header cannot be overlooked. Every release reads the first three, and a gateway
-        // that ignores the aliases knows nothing of their former accounts either.
-        let Self { authorization: _, tenant: _, proof: _, reason, aliases: _ } = self;
+        // Every field is named, so that a new header cannot be overlooked. Every release reads the first three.
+        let Self { authorization: _, tenant: _, proof: _, reason } = self;
         if reason.is_some() {
             found.add(additions::REASON);
         }
     }
-}
-
-/// The value of [`ALIASES_HEADER`] for the first of these pairs. `None` if there are none.
-pub(crate) fn aliases_header<'a>(
-    aliases: impl IntoIterator<Item = (&'a str, AccountId)>,
-) -> Option<AsciiMetadataValue> {
-    let pair =
-        |(name, account): (&str, AccountId)| Some(format!("acc_{}={account}", read_alias(name)?));
-    let pairs: Vec<_> = aliases.into_iter().filter_map(pair).take(HEADER_ALIASES_MAX).collect();
-    let mut header =
-        AsciiMetadataValue::try_from(pairs.join(",")).ok().filter(|_| !pairs.is_empty());
-    // An alias may be a person's name or phone number.
-    header.iter_mut().for_each(|it| it.set_sensitive(true));
-    header
 }
 
 impl Interceptor for Credentials {
@@ -100,9 +77,6 @@ impl Interceptor for Credentials {
         }
         if let Some(reason) = &self.reason {
             metadata.insert(wire::audit_log::REASON, reason.clone());
-        }
-        if let Some(aliases) = &self.aliases {
-            metadata.insert(ALIASES_HEADER, aliases.clone());
         }
         if let Some(proof) = &self.proof {
             metadata.insert("paycore-proof", proof.clone());

@@ -9,9 +9,7 @@ use std::sync::{PoisonError, RwLock};
 use ledger::AccountId;
 use prost::Message;
 use tonic::metadata::AsciiMetadataValue;
-use wire::convert::account_id;
-
-use crate::credentials::aliases_header;
+use wire::convert::{HEADER_ALIASES_MAX, account_id, read_alias};
 
 /// As many aliases as a tenant can have. A look-up is remembered until at least this many other accounts have followed it.
 const ACCOUNTS_MAX: usize = 10_000;
@@ -26,13 +24,19 @@ type Generation = BTreeMap<AccountId, BTreeSet<String>>;
 pub(crate) struct ResolvedAliases(RwLock<[Generation; 2]>);
 
 impl ResolvedAliases {
-    pub(crate) fn remember(&self, alias: &str, account: AccountId) {
+    pub(crate) fn copy(&self) -> Self {
+        Self(RwLock::new(self.0.read().unwrap_or_else(PoisonError::into_inner).clone()))
+    }
+
+    /// Does nothing if the name is no alias.
+    pub(crate) fn remember(&self, name: &str, account: AccountId) {
+        let Some(alias) = read_alias(name) else { return };
         let mut generations = self.0.write().unwrap_or_else(PoisonError::into_inner);
         let [latest, earlier] = &mut *generations;
         if latest.len() >= ACCOUNTS_MAX && !latest.contains_key(&account) {
             *earlier = std::mem::take(latest);
         }
-        latest.entry(account).or_default().insert(alias.to_owned());
+        latest.entry(account).or_default().insert(format!("acc_{alias}"));
     }
 
     /// The header for a request, if it has the id of such an account in any field.
@@ -41,7 +45,13 @@ impl ResolvedAliases {
         if named.is_empty() {
             return None;
         }
-        aliases_header(named.iter().map(|(alias, account)| (alias.as_str(), *account)))
+        // A payer comes before its payees.
+        let pairs =
+            named.iter().take(HEADER_ALIASES_MAX).map(|(alias, id)| format!("{alias}={id}"));
+        let mut header = AsciiMetadataValue::try_from(Vec::from_iter(pairs).join(",")).ok()?;
+        // An alias may be a person's name or phone number.
+        header.set_sensitive(true);
+        Some(header)
     }
 
     /// The aliases of the accounts in a request, each once and in their order there.

@@ -153,7 +153,7 @@ impl Session {
     ///
     /// # Errors
     /// [`Error::Refused`] if the frame is empty, has too many requests, exceeds 4 MiB, or names an account that
-    /// [`crate::Client::alias`] has looked up.
+    /// [`crate::Client::alias`] has looked up or [`crate::Client::with_aliases`] has named.
     pub async fn send(&self, requests: &[Request]) -> Result<Pending, Error> {
         self.send_frame(requests, None).await
     }

@@ -181,7 +181,8 @@ fn clock(replica: &Replica, question: ClockQuestion) -> Result<ReplyAnswer, Fail
 fn account(replica: &Replica, question: &AccountQuestion) -> Result<Option<ReplyAnswer>, Failure> {
     let id = AccountId::from_u128(read_u128(&question.account)?);
     let account = replica.with_ledger(|ledger| Some(ledger.with_limit(ledger.account(&id)?)));
-    let account = account.filter(|it| it.account.tenant == TenantId(question.tenant));
+    let account = account
+        .filter(|it| question.of_any_tenant || it.account.tenant == TenantId(question.tenant));
     Ok(account.map(|account| ReplyAnswer::Account(account_bytes(&account))))
 }
 

@@ -447,7 +447,8 @@ impl Client {
         let shard = self.session.cluster.plan.shards.shard(account.slot());
         let floor = self.oracle().floor(shard);
         let id = account.to_u128().to_be_bytes().to_vec().into();
-        let question = Question::Account(AccountQuestion { account: id, tenant: 0 });
+        let question =
+            Question::Account(AccountQuestion { account: id, tenant: 0, of_any_tenant: false });
         let Some(reply) = self.session.read(shard, question).await else { return };
         let after = Floor { index: reply.index, time: ledger::Time(reply.time_ms) };
         self.oracle().saw(shard, floor, after);

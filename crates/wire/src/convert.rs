@@ -103,7 +103,8 @@ pub use events::{EventPage, event};
 pub use export::ExportPage;
 pub use funding::{FundedRefund, FundingStep};
 pub use moved_aliases::{
-    ALIASES_HEADER, AliasMoves, FormerAccounts, HEADER_ALIASES_MAX, MovedAliases, is_former_account,
+    ALIASES_HEADER, AliasMoves, FormerAccounts, HEADER_ALIASES_MAX, MovedAliases, TrailSecret,
+    is_former_account,
 };
 pub use names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, ServiceOrderId, UnclaimedId, account_name,

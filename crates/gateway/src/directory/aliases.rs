@@ -1,9 +1,9 @@
 //! A tenant's aliases in the gateway's copy of the directory.
 
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Directory, Rejection, TenantId};
+use ledger::{AccountId, Command, Directory, Feature, Rejection, TenantId};
 use tonic::Status;
-use wire::convert::{Intent, Refusal, account_name, invalid, is_former_account};
+use wire::convert::{AliasMoves, Intent, Refusal, account_name, invalid, is_former_account};
 use wire::proto::v1;
 
 use crate::api::{Api, refused};
@@ -62,6 +62,28 @@ impl Api {
         if let Some(record) = moves.record_before(put, &directory).map_err(refused)? {
             // The account may just have been erased.
             self.writer.send(record, deadline).await.or_ignore(Rejection::AccountClosed)?;
+        }
+        Ok(())
+    }
+
+    /// Records the aliases of an account that is about to be erased, so that a retry by one of them still finds its keys.
+    pub(crate) async fn record_erased_account(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        deadline: runtime::Instant,
+    ) -> Result<(), Status> {
+        if !self.reads.has(Feature::ErasedTrails, &[], deadline).await? {
+            return Ok(());
+        }
+        self.follower.look(deadline).await?;
+        let (directory, secret) = (self.follower.known(), self.reads.pair_tags.trail_secret());
+        let records = AliasMoves::record_erased(secret, tenant, account, &directory);
+        for record in records.map_err(refused)? {
+            let Command::Direct { name, .. } = &record.request.command else { continue };
+            if directory.get(name).is_none() {
+                self.writer.send(record, deadline).await?;
+            }
         }
         Ok(())
     }

@@ -30,7 +30,7 @@ impl Reads {
         until: Time,
         deadline: Instant,
     ) -> Result<Vec<Posting>, Status> {
-        let (since, mut all) = (score::window_start(until), Vec::new());
+        let (since, mut all) = (score::window_start(until), Vec::<Posting>::new());
         let mut next = StatementQuestion {
             account: sixteen(account.to_u128()),
             tenant: tenant.0,
@@ -50,6 +50,7 @@ impl Reads {
             }
             next.before = page.next;
         }
+        Box::pin(self.mark_strangers(tenant, account, &mut all, deadline)).await?;
         Ok(all)
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures::future::join;
 use tonic::{Request, Response, Status, Streaming};
+use wire::convert::{ALIASES_HEADER, Refusal};
 use wire::proto::gateway::payments_server::Payments;
 use wire::proto::v1;
 use wire::session::{Frame, READS_HEADER, Request as Item, SubmitBatchRequest, batch_response};
@@ -114,6 +115,10 @@ impl Payments for Api {
     async fn session(&self, call: Request<Streaming<Frame>>) -> Result<Response<Answers>, Status> {
         let has_reads = call.metadata().contains_key(READS_HEADER);
         let grant = if has_reads { self.authenticate(&call) } else { self.authorize_batch(&call) }?;
+        if call.metadata().contains_key(ALIASES_HEADER) {
+            let why = "a session cannot check it; name the accounts by alias in each request, or use SubmitBatch";
+            return Err(refused(Refusal::field(ALIASES_HEADER, why)));
+        }
         let proof = call.metadata().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
         let answers = session::open(self, grant, proof, call.into_inner(), self.draining());
         Ok(Response::new(unread::limit(answers, Failure::OutcomeUnknown)))

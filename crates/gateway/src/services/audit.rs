@@ -112,7 +112,7 @@ impl Api {
             tenant: TenantId(0),
             command: command(books, cut),
         };
-        let intent = Intent { request, made: None, payer: None };
+        let intent = Intent::from(request);
         self.writer.send(intent, deadline).await?;
         Ok(cut)
     }

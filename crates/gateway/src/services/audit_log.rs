@@ -66,7 +66,7 @@ impl Api {
         request: ledger::Request,
         deadline: Instant,
     ) -> Result<(), Status> {
-        self.writer.write_once(Intent { request, made: None, payer: None }, deadline).await?;
+        self.writer.write_once(Intent::from(request), deadline).await?;
         Ok(())
     }
 

@@ -37,7 +37,10 @@ impl Api {
         asked: &v1::PayChargeRequest,
         caller: Caller,
     ) -> Written {
-        Ok(naming(&asked.name, self.write_authorized(grant, asked, caller).await?))
+        let pay = grant.read(asked)?;
+        self.router.take_turn(grant.tenant, priority::of(&pay.request.command)).await?;
+        self.link_spender(grant, &pay, &caller).await?;
+        Ok(naming(&asked.name, self.writer.write(Ok(pay), caller).await?))
     }
 }
 

@@ -72,7 +72,7 @@ impl Api {
                 blockers: Blockers::from_iter([Blocker::Unclaimed]),
             });
         }
-        Ok(())
+        Box::pin(self.record_erased_account(wallet.tenant, wallet.id, deadline)).await
     }
 }
 

@@ -43,6 +43,7 @@ impl Api {
         if let Some(payer) = local.pay.payer.filter(|_| asked.is_within_limits) {
             Box::pin(self.ensure_customer(grant, &asked.idempotency_key, payer, &caller)).await?;
         }
+        self.link_spender(grant, &local.pay, &caller).await?;
         let has_card = !asked.from_card.is_empty();
         let (payer, deadline) = (local.pay.payer.filter(|_| has_card), caller.deadline);
         let posted = self.writer.send_envelope(local, on, caller).await?;

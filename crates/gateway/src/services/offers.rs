@@ -21,6 +21,7 @@ impl Api {
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
             self.ensure_customer(grant, &asked.idempotency_key, payer, &caller).await?;
         }
+        self.link_spender(grant, &new.pay, &caller).await?;
         Ok(self.writer.send_offer(new, caller).await?)
     }
 }

@@ -1,16 +1,14 @@
 //! Tells the products who owns a wallet.
 //!
 //! The `owner` of a new account is only written to disk, so that it costs no memory. The rules about a
-//! person read customer records, which are in memory. So before a wallet first uses its limits, gets credit or a
+//! person read customer records, which are in memory. So before a wallet first pays as a customer, gets credit or a
 //! score, or is paid by a credit line of its own slot, the gateway copies its owner into its customer record.
 //!
 //! That record outlives an erasure, so it gets the owner's MAC. A gateway without the secret links no wallet.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use ledger::{
-    AccountId, AccountKind, ChildScan, Command, Feature, OrderId, OwnerRecord, Rejection, TenantId,
-};
+use ledger::{AccountId, AccountKind, Command, Feature, OrderId, OwnerRecord, Rejection, TenantId};
 use products::{customer, merchant};
 use runtime::Instant;
 use tonic::{Code, Status};
@@ -22,6 +20,7 @@ use wire::{Failure, status};
 use crate::api::Api;
 use crate::auth::Grant;
 use crate::reads::ReadOptions;
+use crate::write::Caller;
 
 pub(super) fn is_owner_conflict(status: &Status) -> bool {
     matches!(DecodedStatus::read(status), DecodedStatus::Coded { entry, .. } if entry.code == Rejection::OwnerConflict.code())
@@ -38,7 +37,7 @@ impl Api {
         accounts: Vec<AccountId>,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let owners = self.owners(grant.tenant, accounts, deadline).await?;
+        let owners = self.reads.owners(grant.tenant, accounts, deadline).await?;
         self.link(grant.tenant, owners, deadline).await
     }
 
@@ -55,6 +54,30 @@ impl Api {
             Box::pin(self.link_owners(grant, vec![account], deadline)).await?;
         }
         Ok(record.is_some())
+    }
+
+    /// Links the account that pays an envelope, an offer or a charge, because an account with an owner is a customer's, and has limits.
+    pub(crate) async fn link_spender(
+        &self,
+        grant: &Grant,
+        Intent { request, .. }: &Intent,
+        caller: &Caller,
+    ) -> Result<(), Status> {
+        let Command::Transfer { debit, .. } = *request.command.bare() else { return Ok(()) };
+        // Only a protected wallet signs or has sessions, and its password has linked it.
+        if caller.signature.is_some() || grant.credential().is_some() {
+            return Ok(());
+        }
+        let (tenant, deadline) = (grant.tenant, caller.deadline);
+        let owners = self.reads.owners(tenant, vec![debit], deadline).await?;
+        // A retry gets its outcome, even if the account could not be linked.
+        if owners.is_empty()
+            || self.is_linked(tenant, debit, deadline).await?
+            || self.reads.is_known(&request.scoped_key(), deadline).await?
+        {
+            return Ok(());
+        }
+        Box::pin(self.link(tenant, owners, deadline)).await
     }
 
     /// Like [`Self::link_owners`], for account names. A malformed name is left for its own request
@@ -95,7 +118,7 @@ impl Api {
             (_, Some(_)) => None,
         };
         let Some(payee) = payee.filter(|it| it.slot() == borrower.slot()) else { return Ok(()) };
-        let mut owners = self.owners(grant.tenant, vec![borrower, payee], deadline).await?;
+        let mut owners = self.reads.owners(grant.tenant, vec![borrower, payee], deadline).await?;
         let own = owners.get(&borrower).map(|it| it.owner);
         owners.retain(|_, it| own.is_none_or(|own| own == it.owner));
         self.link(grant.tenant, owners, deadline).await
@@ -130,28 +153,6 @@ impl Api {
             Err(why) if why.code() == Code::NotFound => Ok(false),
             Err(why) => Err(why),
         }
-    }
-
-    async fn owners(
-        &self,
-        tenant: TenantId,
-        accounts: Vec<AccountId>,
-        deadline: Instant,
-    ) -> Result<BTreeMap<AccountId, OwnerRecord>, Status> {
-        let mut owners = BTreeMap::new();
-        let mut by_shard: BTreeMap<u16, BTreeSet<AccountId>> = BTreeMap::new();
-        for account in accounts {
-            by_shard.entry(self.router.shards().shard(account.slot())).or_default().insert(account);
-        }
-        for (shard, accounts) in by_shard {
-            let scan =
-                |account: &AccountId| ChildScan::newest(OwnerRecord::parent(tenant, *account));
-            let scans: Vec<_> = accounts.iter().map(scan).collect();
-            let found = self.reads.children(shard, &scans, deadline).await?;
-            let records = found.iter().map(|it| OwnerRecord::read(&it.first()?.value));
-            owners.extend(accounts.into_iter().zip(records).filter_map(|(id, it)| Some((id, it?))));
-        }
-        Ok(owners)
     }
 
     /// Both requests have fixed keys, so linking a wallet again costs only two replays.

@@ -164,9 +164,9 @@ impl Api {
         if old.is_none() && session.is_some_and(|id| !id.can_set_first_password()) {
             return Err(refused(Refusal::PermissionDenied(Forbidden::FirstPassword)));
         }
-        let is_guess = old.is_some() && session.is_some();
+        let has_old = old.is_some();
         self.make_customer(grant, &asked.idempotency_key, &asked.account, &caller).await?;
-        let olds = match old {
+        let olds: Vec<_> = match old {
             Some(old) => {
                 let proofs =
                     self.shown_proofs(owner, old, Priority::Payment, caller.deadline).await?;
@@ -175,7 +175,7 @@ impl Api {
             // Anyone but the operator sends a dummy proof, which fails if a password is set.
             None => vec![grant.check_operates().is_err().then_some(Proof::NONE)],
         };
-        let news = match new {
+        let news: Vec<_> = match new {
             Some(new) => {
                 let proofs = passwords.proofs(
                     owner.tenant,
@@ -190,7 +190,7 @@ impl Api {
             None => vec![None],
         };
         // Below `Feature::FirstPasswords` the ledger would take any old password, if there is none.
-        if is_guess {
+        if has_old && session.is_some() {
             let record = self.customer_record(owner.tenant, owner.account, caller.deadline).await?;
             if record.and_then(|record| record.password).is_none() {
                 return Err(status::rejection(&Rejection::PasswordNotSet, false));
@@ -207,17 +207,21 @@ impl Api {
         });
         let changes: Vec<_> = changes.collect();
         let deadline = caller.deadline;
-        if olds != [None] || !self.replaces_password(owner, &news, deadline).await? {
-            return Ok(self.ask_once(changes, caller).await?);
-        }
-        if !asked.reset {
+        let is_reset = olds == [None] && self.replaces_password(owner, &news, deadline).await?;
+        if is_reset && !asked.reset {
             let why = "missing, and the account has a password; send it (--change), or set `reset` (--reset), which also ends the wallet's sessions, authorizations, card autopays and plans";
             return Err(refused(Refusal::field("old_password", why)));
         }
-        // A thief may have authorized a service. The first pass is what a retry repeats, and the second ends what was given meanwhile.
-        Box::pin(self.withdraw_services(grant, owner.account, deadline)).await?;
+        // A thief may have authorized a service. The retry of a reset is no reset, so that withdraws them beforehand too.
+        if is_reset {
+            Box::pin(self.withdraw_services(grant, owner.account, deadline)).await?;
+        }
         let posted = self.ask_once(changes, caller).await?;
-        Box::pin(self.withdraw_services(grant, owner.account, deadline)).await?;
+        if is_reset || (has_old && !olds.iter().any(|old| news.contains(old))) {
+            // The password has changed, so no other error would be true.
+            let withdrawn = Box::pin(self.withdraw_services(grant, owner.account, deadline)).await;
+            withdrawn.map_err(|_| status::failure(Failure::OutcomeUnknown, None))?;
+        }
         Ok(posted)
     }
 

@@ -485,7 +485,7 @@ impl Finished {
         let intent = |(place, request)| {
             let at = payers.binary_search_by_key(&place, |(place, _)| *place).ok();
             let payer = at.and_then(|at| payers.get(at)).map(|(_, payer)| *payer);
-            (place, Intent { request, made: None, payer })
+            (place, Intent { payer, ..Intent::from(request) })
         };
         (self.notes.caller.clone(), self.reused.drain(..).map(intent).collect())
     }

@@ -58,7 +58,7 @@ impl Writer {
         if !self.reads.is_known(&key, deadline).await.ok()? {
             return None;
         }
-        let intent = Intent { request, made: None, payer: None };
+        let intent = Intent::from(request);
         let retry = self.router.send(deadline, once(Ok(intent))).await.ok()?;
         (!retry.has_reused_keys()).then_some((key.key, retry))
     }

@@ -163,7 +163,7 @@ impl Writer {
         requests: Vec<ledger::Request>,
         deadline: runtime::Instant,
     ) -> oneshot::Receiver<Finished> {
-        let intent = |request| Ok(Intent { request, made: None, payer: None });
+        let intent = |request: ledger::Request| Ok(Intent::from(request));
         self.router.send(deadline, requests.into_iter().map(intent))
     }
 
@@ -183,7 +183,9 @@ impl Writer {
             Command::Act { order, .. } => Some(*order),
             _ => None,
         };
-        let needs_read = intent.unresolved_reversal().is_some() || names_freeze(&intent);
+        let needs_read = intent.unresolved_reversal().is_some()
+            || names_freeze(&intent)
+            || self.promise(&intent).is_some();
         let mut requests = [self.with_tags(Ok(intent))];
         if needs_read || self.needs_preparing(&caller, form) {
             // Boxed, so that other calls do not carry its state.
@@ -231,6 +233,9 @@ impl Writer {
         {
             let named = requests.iter_mut().filter(|it| it.as_ref().is_ok_and(names_freeze));
             named.for_each(|it| *it = Err(Halt::unread(&why)));
+        }
+        if requests.iter().flatten().any(|it| self.promise(it).is_some()) {
+            Box::pin(self.check_payees(requests, deadline)).await;
         }
         if caller.names_moved_alias() {
             Box::pin(self.check_former_accounts(requests, caller)).await;

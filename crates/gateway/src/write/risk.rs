@@ -278,7 +278,7 @@ impl Part {
         let order = std::iter::once(payer).chain(payees).find_map(OrderId::of_payee);
         let amount = minor.and_then(|minor| Amount::from_minor(minor).ok());
         let command = Command::Defer(Box::new(Deferred { payer, deferral, key, order, amount }));
-        Intent { request: Request { key, tenant, command }, made: None, payer: None }
+        Intent::from(Request { key, tenant, command })
     }
 }
 

@@ -49,7 +49,7 @@ impl Fence {
         } else {
             return None;
         };
-        Some(Intent { request: Request { key, tenant, command }, made: None, payer: None })
+        Some(Intent::from(Request { key, tenant, command }))
     }
 }
 

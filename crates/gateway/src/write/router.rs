@@ -248,7 +248,7 @@ impl Router {
         place: usize,
         read: Result<Intent, Halt>,
     ) {
-        let Intent { request, made, payer } = match read {
+        let Intent { request, made, payer, .. } = match read {
             Ok(intent) => intent,
             Err(Halt::Refused(refusal)) => return call.refuse(place, refusal),
             Err(Halt::Rejected(rejection)) => {
@@ -345,8 +345,7 @@ mod tests {
     async fn check(router: &Router, left: Duration, code: &str) {
         let command = Command::Close { account: AccountId::from_u128(1) };
         let request = Request { key: Key::from_u128(1), tenant: TenantId(0), command };
-        let reads =
-            [Ok(Intent { request, made: None, payer: None }), Err(Refusal::MissingKey.into())];
+        let reads = [Ok(Intent::from(request)), Err(Refusal::MissingKey.into())];
         let deadline = Instant::now().checked_add(left).expect("soon");
         let finished = router.send(deadline, reads.into_iter()).await.expect("it finishes");
         let codes = finished.outcomes().into_iter().map(|outcome| match outcome.result {

@@ -45,7 +45,7 @@ pub(super) async fn notify(
         BankSaid::Nothing => Ok(HttpResponse::NoContent().finish()),
         BankSaid::This(BankNews { order, action, key }) => {
             let request = Request { key, tenant, command: Command::Act { order, action } };
-            let intent = Intent { request, made: None, payer: None };
+            let intent = Intent::from(request);
             let heard = api.writer.send(intent, deadline).await?;
             api.router.meter().called_back(heard.replayed);
             Ok(HttpResponse::NoContent().finish())

@@ -23,6 +23,14 @@ use crate::protocol::rejection::Rejection;
 pub(crate) const OPERATOR: TenantId = TenantId(0);
 
 impl Directory {
+    /// Whether a tenant may pay an account, for an order that was agreed at a time.
+    #[must_use]
+    pub fn may_pay(&self, tenant: TenantId, agreed_at: Time, payee: &Account) -> bool {
+        let is_allowed =
+            || tenant == OPERATOR || self.allows(Origin { tenant, agreed_at }, payee.tenant);
+        tenant == payee.tenant || (!payee.currency.is_asset() && is_allowed())
+    }
+
     fn allows(&self, origin: Origin, payee: TenantId) -> bool {
         let names = [Name::AllTenants, Name::tenant_pair(origin.tenant, payee)];
         !self.isolates_tenants()

@@ -8,6 +8,7 @@ use bincode::{Decode, Encode};
 use crate::codec;
 use crate::feature::Feature;
 use crate::history::children::Child;
+use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId};
@@ -60,6 +61,18 @@ impl Ledger {
             key.encrypt(&std::mem::take(&mut value), &mut value);
         }
         self.add_child(OwnerRecord::parent(*tenant, account), &value);
+    }
+
+    /// The hash of an account's owner. The entry must have fetched its record.
+    pub(crate) fn opened_with(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        fetched: &Fetched,
+    ) -> Option<u128> {
+        let stored = self.newest_child(OwnerRecord::parent(tenant, account), fetched)?;
+        let plain = self.keys.decrypt(stored);
+        Some(OwnerRecord::read(plain.as_deref().unwrap_or(stored))?.owner)
     }
 
     /// Decrypts the [`OwnerRecord`]s among a parent's children, for a read.

@@ -5,19 +5,23 @@
 //! disk. An account without a meter stores nothing, and its payments cost one branch.
 //!
 //! From feature level 3 it counts only payments to other owners. An owner's accounts share a slot,
-//! so the meter compares slots instead of looking the owner up. It thus misses one unrelated payee
-//! in 4,096.
+//! so the meter compares slots instead of looking the owner up. One unrelated payee in 4,096 has that
+//! slot too. Owners are on disk, so a payment within a slot leaves a message, and the next entry compares them.
 //!
 //! With [`Setting::CreditSafeguards`] the meter is net: each receipt takes one payment back, so money
 //! that goes round in a ring leaves it where it was.
 
 use crate::accounts::account::Account;
+use crate::accounts::protection::Guard;
+use crate::codec;
 use crate::feature::Feature;
+use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, Posting};
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId};
 use crate::model::posting::JournalKind;
+use crate::protocol::message::{MessageKind, OrderMessage};
 use crate::protocol::setting::Setting;
 
 /// A smaller amount does not move a net meter, so that raising one's own or lowering another's costs money.
@@ -99,11 +103,23 @@ impl Posting {
         meter_change(self.kind, self.key.is_credit(), self.counter)
     }
 
+    /// Makes it count as [with others](Self::is_with_others), by giving its counterparty an id in another slot.
+    pub const fn mark_stranger(&mut self) {
+        self.counter = AccountId::from_u128(self.counter.to_u128() ^ 1);
+    }
+
     /// Whether the counterparty is another owner's account or a charge. From feature level 3, only
     /// such a posting moves the meter.
     #[must_use]
     pub fn is_with_others(&self) -> bool {
         is_with_others(self.key.account, self.counter)
+    }
+}
+
+impl OrderMessage {
+    /// The payer and the payee of a payment that waits for their owners.
+    pub(crate) fn metered(&self) -> Option<[AccountId; 2]> {
+        (self.kind == MessageKind::Metered).then(|| codec::get_hot(&self.bytes).ok())?
     }
 }
 
@@ -141,8 +157,46 @@ impl Ledger {
                     self.set_meter(account.id, |reading| {
                         Some(reading?.wrapping_add_signed(change))
                     });
+                } else if leg.amount.minor() >= NET_AMOUNT_MIN
+                    && account.id.slot() == counter.slot()
+                    && meter_change(journal.kind, is_credit, counter) > 0
+                {
+                    self.ask_for_owners(account, counter);
                 }
             }
+        }
+    }
+
+    /// Leaves the message for a payment within the payer's slot, if it goes to an account or a merchant.
+    fn ask_for_owners(&mut self, payer: &Account, counter: AccountId) {
+        let guard = self.products.guard().filter(|_| self.has(Feature::StrangersInSlot));
+        let Some(guard) = guard.filter(|_| !AccountKind::reserves(counter)) else { return };
+        let payee = OrderId::of_payee(counter)
+            .map_or(Some(counter), |id| self.orders.get(&id).and_then(|it| guard.merchant(it)));
+        let Some(payee) = payee.filter(|it| *it != payer.id) else { return };
+        let Account { id, tenant, currency, .. } = *payer;
+        let (record, mut bytes) = (guard.record(tenant, id), Vec::with_capacity(32));
+        codec::put_hot(&[id, payee], &mut bytes);
+        let (kind, bytes) = (MessageKind::Metered, bytes.into());
+        self.route_message(OrderMessage {
+            from: record,
+            to: record,
+            tenant,
+            currency,
+            kind,
+            bytes,
+        });
+    }
+
+    /// Counts the payment of such a message, unless its two accounts are one person's.
+    pub(crate) fn meter_message(&mut self, message: &OrderMessage, fetched: &Fetched) {
+        let Some([payer, payee]) = message.metered() else { return };
+        let tenant = message.tenant;
+        let [own, other] = [payer, payee].map(|it| self.opened_with(tenant, it, fetched));
+        let is_linked =
+            |guard: &dyn Guard| guard.is_one_person(tenant, payer, payee, self.present());
+        if (own.is_none() || own != other) && !self.products.guard().is_some_and(is_linked) {
+            self.count_payment(payer);
         }
     }
 

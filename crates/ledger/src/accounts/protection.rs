@@ -58,6 +58,18 @@ pub trait Guard {
     /// Whether the record has something that limits what its customer spends.
     fn has_limits(&self, record: &Order) -> bool;
 
+    /// Whether the records of two accounts name the same owner.
+    fn is_one_person(
+        &self,
+        tenant: TenantId,
+        one: AccountId,
+        other: AccountId,
+        present: Present<'_>,
+    ) -> bool;
+
+    /// The merchant that is paid through this order.
+    fn merchant(&self, order: &Order) -> Option<AccountId>;
+
     /// The decoded record, if the wallet has enrolled the key of a signature, and that key may sign this command.
     fn with_device_key(
         &self,

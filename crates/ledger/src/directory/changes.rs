@@ -46,7 +46,8 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
         let tenant = request.tenant;
-        let is_too_new = name.is_treasury() && !self.has(Feature::Overdrafts);
+        let is_too_new = (name.is_treasury() && !self.has(Feature::Overdrafts))
+            || (name.is_erased_trail() && !self.has(Feature::ErasedTrails));
         if !self.is_meta() || !name.takes(record) || is_too_new {
             return Err(Rejection::InvalidCommand);
         }

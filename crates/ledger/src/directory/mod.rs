@@ -37,8 +37,8 @@ mod state;
 pub use crate::feature::LEVEL_NEXT;
 pub use crate::feature::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX};
 pub use crate::protocol::directory::{
-    ADDRESS_BYTES_MAX, ApiKeyRecord, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord, Placement,
-    Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX, TenantRecord, is_name,
+    ADDRESS_BYTES_MAX, ApiKeyRecord, ERASED_TRAIL, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord,
+    Placement, Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
 pub use leaked_keys::CUT_OFF_DELAY_MS;
 pub use level::LevelUnknown;

@@ -230,6 +230,10 @@ impl Directory {
         }
         let is_alias_room = |tenant: &TenantId| {
             let own = self.aliases.get(tenant).copied().unwrap_or(0);
+            // Such a record takes the place of an alias that is about to be erased.
+            if name.is_erased_trail() {
+                return own < 2 * ALIASES_OF_TENANT_MAX;
+            }
             own < ALIASES_OF_TENANT_MAX && self.aliases.values().sum::<usize>() < ALIASES_MAX
         };
         let has_own = !matches!(name, Name::Alias(tenant, _) if !is_alias_room(tenant));

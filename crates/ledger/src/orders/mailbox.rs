@@ -29,7 +29,7 @@ impl OrderMessage {
     pub(crate) fn trigger(&self) -> Trigger<'_> {
         let message = &self.bytes;
         match self.kind {
-            MessageKind::Sent | MessageKind::Refund => {
+            MessageKind::Sent | MessageKind::Refund | MessageKind::Metered => {
                 Trigger::Received { from: self.from, message }
             }
             MessageKind::Returned(why) => Trigger::Undelivered { to: self.from, message, why },

@@ -7,6 +7,9 @@ use crate::model::id::{AccountId, TenantId, Time};
 use crate::model::value_date::ValueDate;
 use crate::protocol::setting::Setting;
 
+/// Begins the name under which a gateway records an erased account's alias. No caller's alias can have it.
+pub const ERASED_TRAIL: char = '~';
+
 pub const NAME_BYTES_MAX: usize = 64;
 
 /// A table must fit into one log record.
@@ -242,9 +245,13 @@ impl Name {
             Self::ApiKey(name)
             | Self::RevokedKey(name, _)
             | Self::KeyIssuer(name)
-            | Self::Alias(_, name)
             | Self::Table(name, _) => is_name(name),
+            Self::Alias(_, name) => is_name(name.strip_prefix(ERASED_TRAIL).unwrap_or(name)),
         }
+    }
+
+    pub(crate) fn is_erased_trail(&self) -> bool {
+        matches!(self, Self::Alias(_, name) if name.starts_with(ERASED_TRAIL))
     }
 
     /// Whether it is sent to the shards. They need the records that affect apply, and the nodes and

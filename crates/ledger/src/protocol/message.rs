@@ -149,6 +149,8 @@ pub(crate) enum MessageKind {
     Told,
     /// The amount of a refund that waits in credit clearing. It reaches a line of any tenant.
     Refund,
+    /// A payment within a slot, for the payer's meter. No order receives it.
+    Metered,
 }
 
 /// Something that can have an annotation.

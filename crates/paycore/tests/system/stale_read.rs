@@ -80,7 +80,8 @@ async fn balance_at(address: String, account: AccountId) -> Option<i128> {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
     let mut node = ShardClient::new(endpoint.connect().await.unwrap());
     let account = account.to_u128().to_be_bytes().to_vec().into();
-    let question = Some(Question::Account(AccountQuestion { account, tenant: 0 }));
+    let question =
+        Some(Question::Account(AccountQuestion { account, tenant: 0, of_any_tenant: false }));
     let request = ReadRequest {
         level: ledger::LEVEL_MAX,
         may_forward: false,

@@ -6,7 +6,7 @@ use ledger::{
 };
 
 use crate::customer::wallet::guard;
-use crate::customer::{Action, Body, Identity, OldKey, old_access};
+use crate::customer::{Action, Body, Identity, OldKey, old_access, person};
 use crate::event::repayment::Kind;
 use crate::model::ids::{Wallet, is_closure, record_id};
 use crate::{credit, repayment};
@@ -71,6 +71,20 @@ impl Guard for WalletGuard {
             || body.password.is_some()
             || body.day_max.is_some()
             || body.identity != Identity::UNKNOWN
+    }
+
+    fn is_one_person(
+        &self,
+        tenant: TenantId,
+        one: AccountId,
+        other: AccountId,
+        present: Present<'_>,
+    ) -> bool {
+        person::is_same(tenant, one, other, present)
+    }
+
+    fn merchant(&self, order: &Order) -> Option<AccountId> {
+        super::merchant_of(order)
     }
 
     fn with_device_key(

@@ -7,4 +7,5 @@ mod registry;
 mod restored_keys;
 mod risk;
 
+pub use owner::{has_merchant, merchant_of};
 pub use registry::{Business, recipients};

@@ -1,9 +1,9 @@
 //! The account to which each kind of record belongs.
 
-use ledger::{AccountId, AccountKind, Order, OrderKind, SubKind, codec};
+use ledger::{AccountId, AccountKind, Order, OrderId, OrderKind, SubKind, codec};
 
 use crate::service::authorization;
-use crate::{closure, credit, customer, endpoint, score};
+use crate::{closure, credit, customer, endpoint, merchant, score, service_order};
 
 /// [`ledger::Products::owner`].
 pub(super) fn owner(order: &Order) -> Option<AccountId> {
@@ -28,4 +28,19 @@ pub(super) fn owner(order: &Order) -> Option<AccountId> {
         }
         OrderKind::Main(_) | OrderKind::Sub(_) => return None,
     })
+}
+
+/// Whether a customer pays a merchant through this order.
+#[must_use]
+pub fn has_merchant(id: OrderId) -> bool {
+    id.kind() == Some(AccountKind::Charge) || service_order::is_service_order(id)
+}
+
+/// The merchant of a charge or a service order.
+#[must_use]
+pub fn merchant_of(order: &Order) -> Option<AccountId> {
+    if order.id.kind() == Some(AccountKind::Charge) {
+        return Some(merchant::Body::of(order).terms.merchant);
+    }
+    Some(service_order::Body::read(order)?.terms.merchant)
 }

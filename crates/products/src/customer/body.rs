@@ -91,6 +91,8 @@ pub struct Body {
     pub(super) debit_lost_at: Time,
     /// `None` if the owner has neither set a password nor chosen a method since methods need enabling.
     pub(super) methods: Option<wallet::Methods>,
+    /// When a password was last changed or removed, or 0. It ends every earlier authorization of a service.
+    pub(crate) password_replaced_at: Time,
     /// The keys from before the latest restore that nobody has confirmed.
     pub(super) unconfirmed: Vec<OldKey>,
 }
@@ -127,6 +129,7 @@ impl Body {
             payout_lost_at: Time(0),
             debit_lost_at: Time(0),
             methods: None,
+            password_replaced_at: Time(0),
             unconfirmed: Vec::new(),
         }
     }

@@ -152,13 +152,18 @@ pub(super) fn change(
     // Setting the first password does not end the customer's session.
     let revoked = body.password.and_then(|_| body.access.end_sessions(body.account));
     // Setting the same password again only lifts its lock.
-    let is_reset = old.is_none() && body.password.is_some_and(|it| Some(it.proof) != new);
+    let is_replaced = body.password.is_some_and(|it| Some(it.proof) != new);
+    let ends_schedules =
+        if old.is_none() { Feature::ResetSchedules } else { Feature::ChangedPasswords };
     body.password = new.map(Password::new);
     body.shown_until = Time(0);
     let mut effects = body.revoke_all_and_report(present);
-    if is_reset && present.has(Feature::ResetSchedules) {
+    if is_replaced && present.has(ends_schedules) {
         effects.extend(body.end_schedules());
         body.stop_sharing_reminders();
+    }
+    if is_replaced && present.has(Feature::ChangedPasswords) {
+        body.password_replaced_at = now;
     }
     body.end_verification();
     let changed = EventKind::PasswordChanged.to(body.account);

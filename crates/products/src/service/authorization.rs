@@ -15,10 +15,11 @@ use ledger::{
 };
 
 use self::day_total::DayTotal;
-use crate::customer::person;
+use crate::customer::{self, person};
 use crate::event::service_order::{Change, ServiceOrderEvent};
 use crate::lists;
 use crate::message::service_order::{Grant, Reply, ToAuthorization, ToCustomer, decode, encode};
+use crate::model::ids::record_id;
 use crate::tables::Authorizations as AuthorizationLimits;
 
 pub use crate::message::service_order::{Bounds, Parties};
@@ -221,12 +222,14 @@ fn receive(
             if needs_grant {
                 // A shard below feature level 3 names no amount, so its order fits no daily total.
                 body.check_order(u64::MAX, present.now)?;
+                check_password_kept(&body, order, present)?;
             }
             Ok(join(body, order, from, present)?.with(Reply::Joined.to(from)))
         }
         ToAuthorization::JoinUnconfirmed { parties, risk_fund } => {
             let mut body = known.unwrap_or_else(|| Body::new(parties));
             body.check_order(risk_fund.minor(), present.now)?;
+            check_password_kept(&body, order, present)?;
             let reply = if body.day_max().is_some() {
                 body.day.add(from, risk_fund.minor(), present.now);
                 Reply::Counted
@@ -245,6 +248,13 @@ fn receive(
             Ok(body.step())
         }
     }
+}
+
+/// A thief may have given the grant. The gateway withdraws it after a new password, but may stop before that.
+fn check_password_kept(body: &Body, order: &Order, present: Present<'_>) -> Result<(), Rejection> {
+    let record = present.open_order(record_id(order.tenant, body.parties.customer));
+    let replaced_at = record.map(|it| customer::Body::of(it).password_replaced_at);
+    if body.granted_at < replaced_at { Err(Rejection::ServiceNotAuthorized) } else { Ok(()) }
 }
 
 /// Fills in what the customer has left out. The gateway cannot, because a retry must have the same bytes at every level.

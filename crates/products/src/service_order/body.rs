@@ -2,7 +2,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, Effect, Order, OrderId, Present, Rejection, ServiceOrderState, Time, TransferId,
+    AccountId, Effect, Feature, Order, OrderId, Present, Rejection, ServiceOrderState, Time,
+    TransferId,
 };
 
 use super::plan::{Collection, HOUR_MS};
@@ -16,6 +17,9 @@ use crate::model::rate::Rate;
 /// How long an order waits for its confirmation: 30 days.
 const CONFIRM_MS: u64 = 30 * 24 * HOUR_MS;
 
+/// How long an order that is not completed keeps a deposit: 90 days, which is longer than most rentals.
+const DEPOSIT_MS: u64 = 90 * 24 * HOUR_MS;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// Its terms, with the latest lines.
@@ -28,7 +32,7 @@ pub struct Body {
     pub confirmed: Option<(AccountId, Time)>,
     /// The largest total, in minor units.
     pub(super) cap: u64,
-    /// Whether the customer paid the deposit.
+    /// Whether the customer paid the deposit, and it has not gone back for its age.
     pub is_deposit_paid: bool,
     /// Pay Score's decision on the latest confirmation.
     pub decision: Option<Decision>,
@@ -143,6 +147,12 @@ impl Body {
 
     pub(super) const fn expires_at(&self) -> Time {
         self.created_at.plus_ms(CONFIRM_MS)
+    }
+
+    /// When the deposit of a confirmed order goes back.
+    pub(super) fn deposit_ends_at(&self, present: Present<'_>) -> Option<Time> {
+        let (_, confirmed_at) = self.confirmed.filter(|_| self.is_deposit_paid)?;
+        present.has(Feature::ReturnedDeposits).then(|| confirmed_at.plus_ms(DEPOSIT_MS))
     }
 
     pub(super) fn was_created_with(&self, terms: Terms, present: Present<'_>) -> bool {

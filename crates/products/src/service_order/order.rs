@@ -160,6 +160,11 @@ impl Transition<'_> {
             Stage::Unpaid if is_attempt_due => self.collect()?,
             Stage::Unpaid => self.climb_ladder()?,
             Stage::Collected { .. } => self.hand_over()?,
+            // The order goes on as if its deposit had been waived, so the merchant can still collect.
+            Stage::Confirmed if self.body.deposit_ends_at(self.present).is_some() => {
+                self.return_deposit(0);
+                self.body.is_deposit_paid = false;
+            }
             Stage::Confirming { .. }
             | Stage::Confirmed
             | Stage::Collecting { .. }

@@ -34,12 +34,12 @@ impl Transition<'_> {
     pub(super) fn into_step(mut self) -> Step {
         self.tell_overdue();
         let ladder_start = self.ladder_start();
-        let Self { order, present: Present { now, .. }, body, effects } = self;
+        let Self { order, present, body, effects } = self;
+        let now = present.now;
         let next = match body.stage {
             Stage::Created => Next::Wait(Some(body.expires_at())),
-            Stage::Confirming { .. } | Stage::Confirmed | Stage::Collecting { .. } => {
-                Next::Wait(None)
-            }
+            Stage::Confirmed => Next::Wait(body.deposit_ends_at(present)),
+            Stage::Confirming { .. } | Stage::Collecting { .. } => Next::Wait(None),
             Stage::Unpaid => Next::Wait(body.collection.map(|it| it.deadline(ladder_start))),
             Stage::Collected { .. } => Next::Wait(Some(now)),
             Stage::Done | Stage::Revoked(_) | Stage::Expired => {

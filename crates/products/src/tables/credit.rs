@@ -49,9 +49,9 @@ pub struct CreditProduct {
     parts: Parts,
     remainder: Remainder,
     early_settlement: EarlyRule,
-    /// Zero means no cap.
+    /// Zero is refused. In a table that release 0.5.0 or an earlier one published, it means no cap.
     cost_cap_ppm: u32,
-    /// Zero means no cap.
+    /// Likewise.
     exposure_cap_minor: u64,
     /// When absent, true for every product but [`CASH_LOAN`].
     allows_purchases: Option<bool>,
@@ -184,6 +184,13 @@ impl CreditProduct {
 
     /// Checks that a line could be opened, on some billing day.
     pub(super) fn check(&self, name: &str) -> Result<(), String> {
+        // A lender would read 0 as "nothing", and the ledger reads it as "no cap".
+        if self.cost_cap_ppm == 0 {
+            return Err("cost_cap_ppm: 0 is not a cap; use 1 to 1000000, or for free credit set the interest and the fees to 0".to_owned());
+        }
+        if self.exposure_cap_minor == 0 {
+            return Err("exposure_cap_minor: 0 is not a cap; use 1 to grant no further limit, or the most that one person may borrow".to_owned());
+        }
         let options = self.options(name, |_| true)?;
         self.application.as_ref().map_or(Ok(()), Policy::check)?;
         if (2..=31).any(|bill_day| options.check(bill_day).is_ok()) {

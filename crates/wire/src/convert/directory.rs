@@ -26,7 +26,7 @@ pub(super) const TIME: &str =
 /// A change of the directory.
 pub(crate) fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> Intent {
     let command = Command::Direct { books: AccountId::from_u128(0), name, record };
-    Intent { request: Request { key, tenant, command }, made: None, payer: None }
+    Intent::from(Request { key, tenant, command })
 }
 
 const OPERATOR: TenantId = TenantId(0);

@@ -134,7 +134,8 @@ impl ToIntent for v1::ClaimEnvelopeRequest {
         let receiver = fields.account("receiver_account", &self.receiver_account);
         let (envelope, receiver) = fields.done(envelope.zip(receiver))?;
         let action = Action::Open { receiver }.encode();
-        Ok(intent(key, tenant, Command::Act { order: envelope.order(), action }))
+        let claim = intent(key, tenant, Command::Act { order: envelope.order(), action });
+        Ok(Intent { checks_receiver: !self.skip_receiver_check, ..claim })
     }
 }
 

@@ -3,11 +3,16 @@
 //! Each former account is recorded as one more alias of that account, whose name is 32 hexadecimal digits: a hash of the alias, and
 //! one of the account. Such a name reads as an id, so no caller can use, create or delete it. Gateways follow these records with the
 //! rest of the directory, and an erasure removes them with the account's other aliases. Their names are stored, and must never change.
+//!
+//! A plain hash of a phone number would confirm a guess, so it must not outlive an erasure. But the erased account's keys do. So an erasure
+//! first records the account again under a keyed hash, whose secret only gateways have. That record has the complement of the account's
+//! id, and so the erasure leaves it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use ledger::directory::{Name, Record};
+use ledger::directory::{ERASED_TRAIL, Name, Record};
 use ledger::{AccountId, Command, Directory, TenantId};
 use sha2::{Digest, Sha256};
 
@@ -33,30 +38,63 @@ type Trails = BTreeMap<u64, Vec<AccountId>>;
 /// For each account that a call has named by a moved alias, the other accounts of that alias.
 pub type FormerAccounts = BTreeMap<AccountId, BTreeSet<AccountId>>;
 
+/// Keys the hashes of erased accounts' aliases. It must never change.
+#[derive(Clone, Copy)]
+pub struct TrailSecret(pub [u8; 32]);
+
+impl TrailSecret {
+    fn hash(self, bytes: &[u8]) -> u64 {
+        short_hash(&[&self.0[..], bytes].concat())
+    }
+}
+
+impl fmt::Debug for TrailSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("TrailSecret(…)")
+    }
+}
+
+/// An alias's former accounts, erased or not.
+fn trail(
+    trails: &Trails,
+    secret: Option<TrailSecret>,
+    alias: &str,
+) -> impl Iterator<Item = AccountId> {
+    let hash = short_hash(alias.as_bytes());
+    let keyed = secret.map(|it| it.hash(&hash.to_be_bytes()));
+    keyed.into_iter().chain([hash]).filter_map(|it| trails.get(&it)).flatten().copied()
+}
+
 /// The former accounts of all aliases.
 #[derive(Debug, Default)]
-pub struct AliasMoves(BTreeMap<TenantId, Arc<Trails>>);
+pub struct AliasMoves {
+    tenants: BTreeMap<TenantId, Arc<Trails>>,
+    secret: Option<TrailSecret>,
+}
 
 impl AliasMoves {
     #[must_use]
-    pub fn of(directory: &Directory) -> Self {
+    pub fn of(directory: &Directory, secret: Option<TrailSecret>) -> Self {
         let mut tenants = BTreeMap::<TenantId, Trails>::new();
         for (_, name, record) in directory.changes(0) {
             if let (Name::Alias(tenant, name), Record::Alias(account)) = (name, record)
                 && let Some(alias) = recorded_alias(name)
             {
-                tenants.entry(*tenant).or_default().entry(alias).or_default().push(*account);
+                let account =
+                    if name.starts_with(ERASED_TRAIL) { complement(*account) } else { *account };
+                tenants.entry(*tenant).or_default().entry(alias).or_default().push(account);
             }
         }
-        Self(tenants.into_iter().map(|(tenant, trails)| (tenant, Arc::new(trails))).collect())
+        let tenants = tenants.into_iter().map(|(tenant, trails)| (tenant, Arc::new(trails)));
+        Self { tenants: tenants.collect(), secret }
     }
 
     /// Starts to note the moved aliases of one call. `None` if the tenant has never moved one.
     #[inline]
     #[must_use]
     pub fn watch(&self, tenant: TenantId) -> Option<Arc<MovedAliases>> {
-        let trails = Arc::clone(self.0.get(&tenant)?);
-        Some(Arc::new(MovedAliases { trails, named: Mutex::default() }))
+        let trails = Arc::clone(self.tenants.get(&tenant)?);
+        Some(Arc::new(MovedAliases { trails, secret: self.secret, named: Mutex::default() }))
     }
 
     /// The request that must precede `put`, if that would take an alias from an account that is not recorded yet.
@@ -78,7 +116,8 @@ impl AliasMoves {
             return Ok(None);
         };
         let hash = short_hash(alias.as_bytes());
-        let trail = self.0.get(tenant).and_then(|it| it.get(&hash)).map_or(&[][..], Vec::as_slice);
+        let trails = self.tenants.get(tenant).into_iter();
+        let trail: BTreeSet<_> = trails.flat_map(|it| trail(it, self.secret, alias)).collect();
         if trail.contains(&former) {
             return Ok(None);
         }
@@ -91,12 +130,39 @@ impl AliasMoves {
         let name = format!("{hash:016x}{:016x}", short_hash(&former.to_u128().to_be_bytes()));
         Ok(Some(direct(untimed_key(), *tenant, Name::Alias(*tenant, name), Record::Alias(former))))
     }
+
+    /// The requests that must precede an account's erasure, so that its aliases still lead to its keys.
+    ///
+    /// # Errors
+    /// If it has had an alias, and there is no secret.
+    pub fn record_erased(
+        secret: Option<TrailSecret>,
+        tenant: TenantId,
+        account: AccountId,
+        directory: &Directory,
+    ) -> Result<Vec<Intent>, Refusal> {
+        let hashes = directory.aliases_of(account).filter_map(|name| {
+            let Name::Alias(owner, alias) = name else { return None };
+            let hash = || recorded_alias(alias).unwrap_or_else(|| short_hash(alias.as_bytes()));
+            (*owner == tenant).then(hash)
+        });
+        let record = |hash: u64| {
+            let secret = secret.ok_or(Refusal::NotConfigured("passwords"))?;
+            let (alias, id) = (hash.to_be_bytes(), account.to_u128().to_be_bytes());
+            let name =
+                format!("{ERASED_TRAIL}{:016x}{:016x}", secret.hash(&alias), secret.hash(&id));
+            let (name, record) = (Name::Alias(tenant, name), Record::Alias(complement(account)));
+            Ok(direct(untimed_key(), tenant, name, record))
+        };
+        BTreeSet::from_iter(hashes).into_iter().map(record).collect()
+    }
 }
 
 /// The moved aliases that one call has named so far.
 #[derive(Debug, Default)]
 pub struct MovedAliases {
     trails: Arc<Trails>,
+    secret: Option<TrailSecret>,
     named: Mutex<FormerAccounts>,
 }
 
@@ -145,8 +211,9 @@ impl MovedAliases {
 
     /// Notes that the call means `account` by an alias. `also` is one more account that the alias has had.
     pub(super) fn note(&self, alias: &str, account: AccountId, also: Option<AccountId>) {
-        let trail = self.trails.get(&short_hash(alias.as_bytes())).into_iter().flatten().copied();
-        for former in trail.chain(also).filter(|it| *it != account) {
+        for former in
+            trail(&self.trails, self.secret, alias).chain(also).filter(|it| *it != account)
+        {
             self.named().entry(account).or_default().insert(former);
         }
     }
@@ -164,6 +231,7 @@ pub fn is_former_account(name: &str) -> bool {
 
 /// The hash of the alias whose former account is recorded under this name.
 fn recorded_alias(name: &str) -> Option<u64> {
+    let name = name.strip_prefix(ERASED_TRAIL).unwrap_or(name);
     let is_hexadecimal = |digit: u8| matches!(digit, b'0'..=b'9' | b'a'..=b'f');
     let is_record = name.len() == 32 && name.bytes().all(is_hexadecimal);
     u64::from_str_radix(name.get(..16).filter(|_| is_record)?, 16).ok()
@@ -175,6 +243,10 @@ fn last_account(directory: &Directory, tenant: TenantId, alias: &str) -> Option<
     let (_, _, record) = directory.changes(version.checked_sub(1)?).next()?;
     let (Record::Alias(account) | Record::DeletedAlias(account)) = record else { return None };
     Some(*account)
+}
+
+const fn complement(account: AccountId) -> AccountId {
+    AccountId::from_u128(!account.to_u128())
 }
 
 fn short_hash(bytes: &[u8]) -> u64 {
@@ -196,7 +268,7 @@ mod tests {
     fn put(directory: &mut Directory, number: u128) -> Result<Option<Name>, Refusal> {
         let (name, record) = (Name::Alias(TENANT, "lin".into()), Record::Alias(account(number)));
         let put = direct(untimed_key(), TENANT, name, record);
-        let before = AliasMoves::of(directory).record_before(&put, directory)?;
+        let before = AliasMoves::of(directory, None).record_before(&put, directory)?;
         let mut names = Vec::new();
         for intent in before.into_iter().chain([put]) {
             let Command::Direct { name, record, .. } = intent.request.command else { panic!() };
@@ -211,7 +283,7 @@ mod tests {
     fn an_alias_has_a_bounded_trail_under_names_that_no_caller_can_use() {
         let mut directory = Directory::default();
         assert_eq!(put(&mut directory, 1), Ok(None));
-        assert!(AliasMoves::of(&directory).watch(TENANT).is_none());
+        assert!(AliasMoves::of(&directory, None).watch(TENANT).is_none());
         let Ok(Some(Name::Alias(_, name))) = put(&mut directory, 2) else { panic!() };
         assert_eq!(name, "ddb33a23b9240560cf6633882c73e957");
         assert_eq!(read_alias(&format!("acc_{name}")), None);
@@ -219,8 +291,30 @@ mod tests {
             assert!(put(&mut directory, number).unwrap().is_some());
         }
         assert!(format!("{:?}", put(&mut directory, 34)).contains("32 former accounts"));
-        directory.remove_aliases(account(1));
-        assert!(put(&mut directory, 34).is_ok(), "an erased account leaves the trail");
+    }
+
+    #[test]
+    fn an_erased_account_stays_on_the_trail_for_those_who_have_the_secret() {
+        let (mut directory, secret) = (Directory::default(), Some(TrailSecret([7; 32])));
+        // The first account is erased after the alias has moved, and the second while it has the alias.
+        put(&mut directory, 1).unwrap();
+        put(&mut directory, 2).unwrap();
+        for erased in [1, 2].map(account) {
+            assert!(AliasMoves::record_erased(None, TENANT, erased, &directory).is_err());
+            for intent in AliasMoves::record_erased(secret, TENANT, erased, &directory).unwrap() {
+                let Command::Direct { name, record, .. } = intent.request.command else { panic!() };
+                directory.take(name, directory.version().saturating_add(1), record);
+            }
+            directory.remove_aliases(erased);
+        }
+        put(&mut directory, 3).unwrap();
+        let formers = |secret| {
+            let moved = AliasMoves::of(&directory, secret).watch(TENANT).unwrap();
+            moved.note("lin", account(3), None);
+            moved.former_accounts().into_values().flatten().collect::<Vec<_>>()
+        };
+        assert_eq!(formers(secret), [account(1), account(2)]);
+        assert!(formers(Some(TrailSecret([8; 32]))).is_empty());
     }
 
     #[test]
@@ -229,7 +323,7 @@ mod tests {
         put(&mut directory, 1).unwrap();
         put(&mut directory, 2).unwrap();
         let noted = |header: &str, is_restricted| {
-            let moved = AliasMoves::of(&directory).watch(TENANT).unwrap();
+            let moved = AliasMoves::of(&directory, None).watch(TENANT).unwrap();
             moved.note_header(header.as_bytes(), TENANT, &directory, is_restricted)?;
             Ok::<_, Refusal>(moved.former_accounts().into_values().flatten().collect::<Vec<_>>())
         };

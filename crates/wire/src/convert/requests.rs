@@ -27,6 +27,15 @@ pub struct Intent {
     pub made: Option<Made>,
     /// The paying account, if the command names only that account's customer record.
     pub payer: Option<AccountId>,
+    /// Whether it is a claim whose receiver the gateway reads first.
+    pub checks_receiver: bool,
+}
+
+impl From<Request> for Intent {
+    #[inline]
+    fn from(request: Request) -> Self {
+        Self { request, made: None, payer: None, checks_receiver: false }
+    }
 }
 
 pub trait ToIntent {
@@ -90,7 +99,7 @@ impl ToIntent for v1::Request {
 
 /// A request that creates no resource.
 pub(crate) fn intent(key: Key, tenant: TenantId, command: Command) -> Intent {
-    Intent { request: Request { key, tenant, command }, made: None, payer: None }
+    Intent::from(Request { key, tenant, command })
 }
 
 impl ToIntent for v1::TransferRequest {

@@ -55,6 +55,7 @@ pub struct Claim {
     key: Key,
     order: OrderId,
     receiver: AccountId,
+    checks_receiver: bool,
 }
 
 impl Request {
@@ -73,6 +74,27 @@ impl Request {
         ) || message.transaction().is_some()
     }
 
+    /// Whether the gateway may read the payee's account before it sends the request.
+    #[inline]
+    #[must_use]
+    pub fn checks_payee(&self) -> bool {
+        use v1::request::Command::{ClaimEnvelope, PlaceHold};
+        match self {
+            Self::Claim(claim) => claim.checks_receiver,
+            Self::Message(message) => matches!(
+                message.command,
+                Some(
+                    PlaceHold(_)
+                        | ClaimEnvelope(v1::ClaimEnvelopeRequest {
+                            skip_receiver_check: false,
+                            ..
+                        })
+                )
+            ),
+            Self::Transfer(_) | Self::Unknown(_) => false,
+        }
+    }
+
     /// The envelope of a plain claim.
     #[inline]
     #[must_use]
@@ -89,17 +111,18 @@ impl Request {
 
 impl ToIntent for Request {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        let (key, command) = match *self {
+        let (key, command, checks_receiver) = match *self {
             Self::Transfer(Transfer { key, debit, credit, amount }) => {
-                (key, Command::Transfer { debit, credit, amount, currency: Currency::CNY })
+                (key, Command::Transfer { debit, credit, amount, currency: Currency::CNY }, false)
             }
-            Self::Claim(Claim { key, order, receiver }) => {
-                (key, Command::Act { order, action: Action::Open { receiver }.encode() })
+            Self::Claim(Claim { key, order, receiver, checks_receiver }) => {
+                let action = Action::Open { receiver }.encode();
+                (key, Command::Act { order, action }, checks_receiver)
             }
             Self::Message(ref message) => return message.to_intent(context),
             Self::Unknown(ref unknown) => return Err(unknown.refusal()),
         };
-        Ok(convert::intent(key, context.into().tenant, command))
+        Ok(Intent { checks_receiver, ..convert::intent(key, context.into().tenant, command) })
     }
 }
 
@@ -124,6 +147,8 @@ mod tags {
     pub(super) const ENVELOPE: u8 = tag(2);
     /// `ClaimEnvelopeRequest.receiver_account`
     pub(super) const RECEIVER: u8 = tag(3);
+    /// `ClaimEnvelopeRequest.skip_receiver_check`, which is true
+    pub(super) const SKIP_CHECK: [u8; 2] = [4 << 3, 1];
 }
 
 impl Transfer {
@@ -150,8 +175,10 @@ impl Claim {
         let claim = part(request, tags::CLAIM).and_then(last)?;
         let (key, rest) = part(claim, tags::KEY)?;
         let (envelope, rest) = part(rest, tags::ENVELOPE)?;
-        let receiver = part(rest, tags::RECEIVER).and_then(last)?;
+        let (receiver, rest) = part(rest, tags::RECEIVER)?;
         Some(Self {
+            checks_receiver: (rest.is_empty() || rest == tags::SKIP_CHECK)
+                .then_some(rest.is_empty())?,
             order: convert::plain_envelope(envelope)?.order(),
             receiver: convert::plain_account(receiver)?,
             key: convert::plain_key(key)?,

@@ -1,5 +1,6 @@
 //! Sends messages between orders, and runs the steps that they trigger.
 
+use crate::accounts::owner::OwnerRecord;
 use crate::feature::Feature;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
@@ -68,6 +69,9 @@ impl Ledger {
     /// dormant targets.
     pub(crate) fn missing_for_messages(&self, ask: &mut impl FnMut(ColdName)) {
         for message in self.mailbox.front() {
+            for account in message.metered().into_iter().flatten() {
+                self.missing_newest(OwnerRecord::parent(message.tenant, account), ask);
+            }
             if (self.may_make_target(message) || returns_share(message))
                 && !message.to.is_handle()
                 && self.order(&message.to).is_none()
@@ -89,6 +93,7 @@ impl Ledger {
         }
         let needs_fetch = |message: &OrderMessage| {
             (self.orders.get(&message.to).is_none() && !message.to.is_handle())
+                || message.kind == MessageKind::Metered
                 || self
                     .products
                     .of(message.to)
@@ -134,6 +139,10 @@ impl Ledger {
         message: &OrderMessage,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
+        if message.kind == MessageKind::Metered {
+            self.meter_message(message, fetched);
+            return Ok(());
+        }
         if returns_share(message) {
             if let Some(kept) = self.orders.get(&message.from).cloned()
                 && let Some(envelope) = self.any_order(&message.to, fetched)

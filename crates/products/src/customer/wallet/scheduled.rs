@@ -54,7 +54,7 @@ impl Body {
         self.autopays.iter().filter_map(autopay).chain(plans).collect()
     }
 
-    /// Stops and reports every schedule. A reset does so, because a thief may have set them to pay the thief's own card.
+    /// Stops and reports every schedule. A new password does so, because a thief may have set them to pay the thief's own card.
     pub(in crate::customer) fn end_schedules(&mut self) -> Vec<Effect> {
         let autopays = self.autopays.iter().filter(|it| it.schedule.part != Part::Nothing);
         let plans = self.plans().iter().filter(|it| self.has_scheduled_entries(it.card));

@@ -214,6 +214,6 @@ impl Api {
         let command = Command::Act { order, action: refund::Action::Refund(amount).encode() };
         let key = convert::key(&asked.idempotency_key).unwrap();
         let request = ledger::Request { key, tenant: TENANT, command };
-        self.send(asked, Ok(Intent { request, made: None, payer: None })).map(drop)
+        self.send(asked, Ok(Intent::from(request))).map(drop)
     }
 }
