@@ -37,7 +37,7 @@ async def write(connection: Http, method: str, **fields: object) -> str:
 
 
 def made_by(posted: Any) -> str:
-    return str(posted.get("resource") or posted.get("transfer", ""))
+    return str(posted.get("resource") or posted.get("credential", {}).get("name") or posted.get("transfer", ""))
 
 
 async def submit(connection: Http, requests: Iterable[Request], headers: str = "") -> list[str]:

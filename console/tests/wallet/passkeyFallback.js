@@ -76,6 +76,29 @@ test('Wallet passkeys: an interrupted, cancelled, expired or removed signature p
   });
 });
 
+test('Wallet passkeys: one that a restore has paused asks for the password, and then signs a check of it', async () => {
+  const [me, shop] = [await customer('Lin'), await merchant('Teahouse')];
+  await onPasskeyPhone(me, '/me', {}, async (phone) => {
+    const { page, sheet } = phone;
+    await enrol(phone);
+    // This cluster was never restored, so the test marks the key.
+    await page.route(/\/security$/, async (route) => {
+      const json = await (await route.fetch()).json();
+      for (const key of json.protection.device_keys) key.needs_confirmation = true;
+      await route.fulfill({ json });
+    });
+    await page.reload();
+    await prepare(phone, shop, '1');
+    await phone.pay(/Teahouse/);
+    await phone.sees('Your passkey is paused', sheet);
+    const [response] = await Promise.all([page.waitForResponse(/password:check$/), phone.tap('Resume the passkey')]);
+    const [{ name }] = await keysOf(me);
+    assert.equal(new URLSearchParams(response.request().headers()['paycore-signature']).get('key'), name);
+    assert.equal(response.status(), 200);
+    await phone.sees('Your passkey is ready', sheet);
+  });
+});
+
 test('Wallet passkeys: one signs each kind of payment and consent, but no mandate or higher limit', async () => {
   const [me, shop] = [await customer('Lin', grantCredit), await merchant('Teahouse')];
   await api(`${me}/score:open`, { birth_date: '1990-05-17' });

@@ -148,6 +148,11 @@ impl Cluster {
         until("the node ends by itself", || self.with_started(Role::Node(id), Process::take_exit))
     }
 
+    /// Waits until the gateway ends by itself.
+    pub(crate) fn end_of_gateway(&mut self) -> ExitStatus {
+        until("the gateway ends by itself", || self.with_started(Role::GATEWAY, Process::take_exit))
+    }
+
     /// A node that has ended by itself, if one has.
     pub(crate) fn ended(&mut self) -> Option<(u64, ExitStatus)> {
         let exit = |id| Some((id, self.with_started(Role::Node(id), Process::take_exit)?));

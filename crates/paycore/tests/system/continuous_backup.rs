@@ -123,7 +123,8 @@ fn pay(cluster: &Cluster, accounts: &[String], name: &str, count: usize) -> Vec<
 }
 
 fn assert_restores(builder: Builder, source: &str, payments: &[Payment]) -> Cluster {
-    let (new, _) = restore(builder, source, "");
+    // The old cluster may still run.
+    let (new, _) = restore(builder, source, "--drill");
     for payment in payments {
         assert!(payment.is_replayed_by(&new), "{payment:?} is lost");
     }
@@ -233,7 +234,7 @@ fn a_backup_adds_what_is_new_restores_to_a_time_and_is_pruned() {
     let bytes = |backup: &Value| backup["uploaded_bytes"].as_u64().unwrap();
     assert!(bytes(&second) * 20 < bytes(&first), "{second} after {first}");
 
-    let (new, _) = restore(one_node(), &store, &format!("--until {between}"));
+    let (new, _) = restore(one_node(), &store, &format!("--until {between} --drill"));
     assert!(early.is_replayed_by(&new) && !late.is_replayed_by(&new));
 
     assert_eq!(back_up("--base-every 1ms")["new_bases"], 1);
@@ -250,6 +251,6 @@ fn a_backup_adds_what_is_new_restores_to_a_time_and_is_pruned() {
     assert_eq!(bases().as_array().unwrap()[..], before.as_array().unwrap()[1..]);
     let (code, _, err) = old.run(&format!("cluster check-backup {store} --until {between}"));
     assert!(code == 64 && err.contains("begins at"), "{err}");
-    let (new, _) = restore(one_node(), &store, "");
+    let (new, _) = restore(one_node(), &store, "--drill");
     assert!(late.is_replayed_by(&new));
 }

@@ -115,7 +115,7 @@ fn each_row_appears_once_across_a_kill_scaling_archiving_and_a_restore() {
     let builder = || {
         Cluster::builder().nodes(1).shards(2).groups(1).config(&config).env(&bucket.environment())
     };
-    let old = builder().config("[test_clock]\nstart = '2027-03-01'\n").start();
+    let mut old = builder().config("[test_clock]\nstart = '2027-03-01'\n").start();
     old.introduced();
     let (accounts, root) = (account_on_each(&old, 2), old.home.path().join("books"));
     let export = format!("export {} --format csv", root.display());
@@ -140,6 +140,7 @@ fn each_row_appears_once_across_a_kill_scaling_archiving_and_a_restore() {
     old.json(&format!("cluster backup {backup} --topology cluster.toml"));
     pay(&old, &accounts, 5);
     old.json(&export);
+    old.kill_node(1);
     let new = builder().start_after(|new| {
         let data = new.data(1).display().to_string();
         new.json(&format!(

@@ -69,7 +69,7 @@ fn data_backups_and_restored_data_are_private() {
     cluster.leader();
     cluster.json("account open --currency CNY --opening 1.00");
     let topology = cluster.topology().display().to_string();
-    for command in ["backup saved", "restore saved --node 1 --data restored"] {
+    for command in ["backup saved", "restore saved --node 1 --data restored --drill"] {
         let (code, _, error) = cluster.run(&format!("cluster {command} --topology {topology}"));
         assert_eq!(code, 0, "{error}");
     }

@@ -69,6 +69,7 @@ mod repayments;
 mod replays;
 mod report;
 mod reruns;
+mod restored_access;
 mod restricted;
 mod risk;
 mod rotation;

@@ -180,7 +180,7 @@ fn a_wrong_data_directory_is_named_and_the_right_one_still_works() {
             says,
         );
     }
-    let restore = "cluster restore backup --topology cluster.toml --node 1 --data n1/data";
+    let restore = "cluster restore backup --topology cluster.toml --node 1 --data n1/data --drill";
     assert_refused(&cluster, restore, CONFIG, "inside the data directory");
     assert!(!cluster.data(1).join("data").exists() && !cluster.home.path().join("log").exists());
     cluster.start_node(1);
@@ -211,12 +211,14 @@ fn no_restore_gives_a_transfer_name_twice() {
             cluster.json(&format!("cluster backup {backup} --topology cluster.toml"));
         }
         let [.., lost] = pay_often(&cluster);
+        cluster.kill_gateway();
         cluster.kill_node(1);
         fs::remove_dir_all(cluster.data(1)).unwrap();
         cluster.json(&format!(
             "cluster restore {backup} --topology cluster.toml --node 1 --data n1 {id}"
         ));
         cluster.start_node(1);
+        cluster.start_gateway();
         let [new, ..] = pay_often(&cluster);
         assert_refused(&cluster, &reverse(&lost), 4, "TRANSFER_NOT_FOUND");
         cluster.json(&reverse(&new));

@@ -72,7 +72,7 @@ fn load_test(cli: &mut Recorder) {
 fn backups(cli: &mut Recorder) {
     cli.run("cluster backup backup");
     cli.run("cluster check-backup backup");
-    cli.run("cluster restore backup --node 1 --data restored");
+    cli.run("cluster restore backup --node 1 --data restored --drill");
     cli.run("cluster backup continuous --incremental");
     cli.run("cluster list-backups continuous");
     cli.run("cluster check-backup continuous");

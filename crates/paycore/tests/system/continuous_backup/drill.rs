@@ -27,7 +27,7 @@ fn a_drill_calls_no_bank_and_no_webhook_even_after_a_restart() {
     let section =
         format!("[[banks]]\nname = 'sim'\nnumber = 1\naddress = '{address}'\nsecret = 'bank'\n");
     let builder = || one_node().webhooks().secret("bank").config(&section);
-    let old = builder().start();
+    let mut old = builder().start();
     let accounts = account_on_each(&old, SHARDS);
     old.json(&format!("webhook set {} {}", accounts[1], receiver.url));
     old.json("cluster backup backup --topology cluster.toml");
@@ -42,6 +42,7 @@ fn a_drill_calls_no_bank_and_no_webhook_even_after_a_restart() {
     assert!(receiver.messages().is_empty() && bank.accept().is_err());
     assert_eq!(drill.json("cluster status --topology cluster.toml")["drill"], true);
 
+    old.kill_node(1);
     let (real, _) = restore(builder(), &absolute(&old, "backup"), "");
     payment.is_replayed_by(&real);
     bind_card(&real, &accounts[0]);

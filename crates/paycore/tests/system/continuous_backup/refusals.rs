@@ -11,8 +11,9 @@ const BACK_UP: &str = "cluster backup store --incremental --topology cluster.tom
 
 /// The restore must fail, say `cause`, and leave nothing from which a node could start.
 fn assert_refused(cluster: &Cluster, flags: &str, cause: &str) {
-    let words =
-        format!("cluster restore store --topology cluster.toml --node 1 --data new {flags}");
+    let words = format!(
+        "cluster restore store --topology cluster.toml --node 1 --data new --drill {flags}"
+    );
     let (code, _, err) = cluster.run(&words);
     assert!(code != 0 && err.contains(cause), "{cause}: {err}");
     let new = cluster.home.path().join("new");
@@ -116,16 +117,17 @@ fn an_encrypted_backup_shows_no_data_and_needs_its_key() {
     assert_refused(&old, "--identity other", "other: wrong key");
     let (code, _, err) = old.run(&format!("{BACK_UP} --encrypt-to {}", other.to_public()));
     assert!(code != 0, "a store keeps its keys: {err}");
-    let flags = format!("--identity {}", absolute(&old, "key"));
+    let flags = format!("--drill --identity {}", absolute(&old, "key"));
     let (new, _) = restore(one_node(), &absolute(&old, "store"), &flags);
     assert_eq!(new.json(&format!("balance {}", accounts[1]))["available"]["amount"], 1_000_200);
 }
 
 #[test]
 fn a_restore_id_begins_one_cluster_only() {
-    let old = one_node().start();
+    let mut old = one_node().start();
     old.json("account open --currency CNY");
     old.json(BACK_UP);
+    old.kill_node(1);
     let store = absolute(&old, "store");
     let (first, restored) = restore(three_nodes(), &store, "");
     drop(first);

@@ -31,7 +31,7 @@ fn next_requests(cluster: &Cluster, account: &str) -> [String; 4] {
 
 #[test]
 fn a_cursor_from_the_lost_time_is_refused_with_the_time_to_go_back_to() {
-    let old = Cluster::builder().nodes(1).shards(SHARDS).start();
+    let mut old = Cluster::builder().nodes(1).shards(SHARDS).start();
     old.introduced();
     let bank = Bank::open(&old.endpoint);
     let accounts = open_accounts(&bank);
@@ -45,6 +45,7 @@ fn a_cursor_from_the_lost_time_is_refused_with_the_time_to_go_back_to() {
     pay(&bank, &accounts, 1);
     events.extend(read_events(&old, &mut cursor, 2));
     let lost = next_requests(&old, &account);
+    old.kill_node(1);
 
     let new = Cluster::builder().nodes(1).shards(SHARDS).start_after(|new| {
         let data = new.data(1).display().to_string();
