@@ -1,7 +1,8 @@
 //! Masks payment card numbers in a caller's text.
 //!
-//! One number in ten passes Luhn's check, so an order number can look like a card's. A number is masked only if it also has a
-//! network's prefix, and is called a card or printed like one. The rule decides what is stored, so it never changes.
+//! One number in ten passes Luhn's check, so an id can look like a card's number. Text for people loses every such number with a
+//! network's prefix, unless it is called an order or the like. A program reads its metadata back, so there a number must be called
+//! a card or printed like one. The rule decides what is stored, so it never changes.
 
 use std::ops::RangeInclusive;
 
@@ -34,14 +35,33 @@ const LABELS: [&str; 7] = ["card", "cardno", "cardnum", "cardnumber", "ccnumber"
 /// What may precede a label in a key. A program reads its metadata back, so a gift card's or a loyalty card's number stays.
 const KINDS: [&str; 7] = ["", "credit", "debit", "bank", "payment", "信用", "银行"];
 
+/// What a memo calls a number that is not a card's.
+const OTHER_LABELS: [&str; 12] = [
+    "order",
+    "invoice",
+    "ref",
+    "reference",
+    "voucher",
+    "ticket",
+    "tracking",
+    "订单",
+    "单号",
+    "发票",
+    "流水",
+    "编号",
+];
+
+/// What may follow a label.
+const FILLERS: [&str; 5] = ["", "no", "number", "id", "号"];
+
+/// How the keys of text for people end.
+const NOTES: [&str; 9] =
+    ["note", "notes", "memo", "comment", "remark", "description", "message", "备注", "附言"];
+
 #[inline]
 pub(super) fn mask_memo(memo: &mut String) {
     if has_enough_digits(memo) {
-        mask(memo, |before, shape| {
-            let is_printed = shape.contains(&b' ') && !shape.contains(&b'-');
-            let before = letters(before);
-            is_printed || LABELS.iter().any(|label| before.ends_with(label))
-        });
+        mask(memo, |before, number| is_called_a_card(before, number) || !is_called_an_id(before));
     }
 }
 
@@ -52,8 +72,28 @@ pub(super) fn mask_value(key: &str, value: &mut String) {
         let mut kinds = LABELS.iter().filter_map(|label| key.strip_suffix(label));
         if key == "pan" || kinds.any(|kind| KINDS.contains(&kind)) {
             mask(value, |_, _| true);
+        } else if NOTES.iter().any(|note| key.ends_with(note)) {
+            mask_memo(value);
+        } else {
+            mask(value, is_called_a_card);
         }
     }
+}
+
+fn is_called_a_card(before: &str, number: &[u8]) -> bool {
+    let is_printed = number.contains(&b' ') && !number.contains(&b'-');
+    is_printed || ends_with_label(before, &LABELS)
+}
+
+/// A letter directly before the digits is part of an id, as in `SO4111…`.
+fn is_called_an_id(before: &str) -> bool {
+    before.ends_with(|it: char| it.is_ascii_alphabetic()) || ends_with_label(before, &OTHER_LABELS)
+}
+
+fn ends_with_label(text: &str, labels: &[&str]) -> bool {
+    let text = letters(text);
+    let mut stems = FILLERS.iter().filter_map(|filler| text.strip_suffix(filler));
+    stems.any(|stem| labels.iter().any(|label| stem.ends_with(label)))
 }
 
 #[inline]
@@ -117,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_memo_loses_only_a_number_that_is_called_a_card_or_printed_like_one() {
+    fn a_memo_loses_a_card_number_unless_it_is_called_something_else() {
         let masked = |memo: &str| {
             let mut memo = memo.to_owned();
             mask_memo(&mut memo);
@@ -128,11 +168,16 @@ mod tests {
             ("Card no. 5555-5555-5555-4444", "Card no. ****-****-****-4444"),
             ("卡号：6200000000000005。", "卡号：************0005。"),
             ("3782 822463 10005", "**** ****** *0005"),
+            ("4111111111111111", "************1111"),
+            ("refund to 5555-5555-5555-4444", "refund to ****-****-****-4444"),
         ] {
             assert_eq!(masked(memo), stored);
         }
         for memo in [
             "order 4111111111111111",
+            "Invoice no. 4111111111111111",
+            "订单号：4111111111111111",
+            "SO4111111111111111",
             "voucher 4111-1111-1111-1111",
             "card 4111111111111112",
             "card 9111111111111110",
@@ -144,11 +189,12 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_masked_only_under_a_key_that_says_payment_card() {
+    fn a_bare_value_is_masked_only_under_the_key_of_a_payment_card_or_a_note() {
         for (key, is_masked) in [
             ("cardNumber", true),
             ("credit_card", true),
             ("PAN", true),
+            ("staff_note", true),
             ("gift_card", false),
             ("order", false),
         ] {
@@ -156,5 +202,8 @@ mod tests {
             mask_value(key, &mut value);
             assert_eq!(value == "************1111", is_masked, "{key}");
         }
+        let mut value = "paid by card 4111111111111111".to_owned();
+        mask_value("how", &mut value);
+        assert_eq!(value, "paid by card ************1111");
     }
 }
