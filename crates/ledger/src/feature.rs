@@ -414,6 +414,10 @@ features! {
         SharedTimers,
         /// A payroll's journal has its rows' ids as text, and every import hashes names without a secret.
         PrivateFileRecords,
+        /// A merchant with buckets, and a partner on another shard, still see a charge's text after its payer is erased.
+        ErasedPayers,
+        /// A list of a time range can show a row while another shard has yet to commit an earlier one.
+        SettledLists,
         /// A restore brings back the sessions, device keys and merchant keys that were revoked after its backup.
         RestoredAccess,
     }

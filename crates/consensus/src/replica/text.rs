@@ -52,6 +52,7 @@ impl Replica {
                     found.iter_mut().for_each(|child| ledger.reveal_child(parent, child, wallet));
                 } else {
                     ledger.reveal_owners(parent, found);
+                    ledger.reveal_freezes(parent, found);
                 }
             });
         }
@@ -106,7 +107,7 @@ impl Replica {
         Ok(if let Some((_, ColdValue::Hold(hold))) = found { Some(hold) } else { None })
     }
 
-    /// Those of this shard's orders whose customer is erased, each with that wallet.
+    /// Those of this shard's orders, and of other shards' charges, whose customer is erased, each with that wallet.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
@@ -117,10 +118,17 @@ impl Replica {
         if ids.is_empty() || !self.has_erasures() {
             return Ok(BTreeMap::new());
         }
-        ids.retain(|id| self.has_order(*id));
+        let away = ids.extract_if(.., |id| !self.has_order(*id));
+        let away: Vec<_> = away.filter(|id| is_charge(*id)).collect();
+        let scans: Vec<_> = away.iter().copied().map(Ledger::subject_scan).collect();
+        let subjects = away.into_iter().zip(self.children(&scans).await?);
         let orders = self.stored_orders(&ids).await?.into_iter().flatten();
         Ok(self.with_ledger(|ledger| {
-            orders.filter_map(|order| Some((order.id, ledger.erased_person(&order)?))).collect()
+            let away = subjects.filter_map(|(id, found)| {
+                Some((id, ledger.erased_subject(&found.first()?.value)?))
+            });
+            let own = orders.filter_map(|order| Some((order.id, ledger.erased_person(&order)?)));
+            own.chain(away).collect()
         }))
     }
 

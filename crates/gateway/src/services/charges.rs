@@ -28,6 +28,9 @@ impl Api {
             Box::pin(self.writer.check_former_merchants(merchant, context, make, &caller)).await?;
         }
         self.check_merchant("merchant_account", &make, caller.deadline).await?;
+        if !asked.bill_link.is_empty() {
+            Box::pin(self.check_bill_ids(grant, asked, &make, caller.deadline)).await?;
+        }
         Ok(self.writer.write(Ok(make), caller).await?)
     }
 

@@ -4,15 +4,50 @@ use access::TokenKind;
 use ledger::Rejection;
 use ledger::directory::Name;
 use products::customer::Body;
+use runtime::Instant;
 use tonic::{Request, Response, Status};
-use wire::convert::households::{NewLink, household};
-use wire::convert::named_account;
+use wire::convert::households::{NewLink, household, link_of};
+use wire::convert::{Intent, Refusal, named_account};
 use wire::proto::v1;
 use wire::proto::v1::households_server::Households;
 
 use crate::api::{Api, refused, respond};
+use crate::auth::Grant;
 use crate::reads::ReadOptions;
 use crate::write::WriteResult;
+
+/// A shorter customer number can be in an id by chance.
+const NUMBER_BYTES_MIN: usize = 6;
+
+impl Api {
+    /// Refuses a new bill whose order number or key has the customer's number, because an erasure leaves those.
+    pub(super) async fn check_bill_ids(
+        &self,
+        grant: &Grant,
+        asked: &v1::CreateChargeRequest,
+        make: &Intent,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let Some((wallet, link)) = link_of(asked, grant.context()) else { return Ok(()) };
+        let Some(record) = self.customer_record(grant.tenant, wallet, deadline).await? else {
+            return Ok(());
+        };
+        let link = record.bill_links().iter().find(|it| it.id == link);
+        let number = link.map(|it| it.customer_number.as_str()).unwrap_or_default();
+        let ids =
+            [("out_trade_no", &asked.out_trade_no), ("idempotency_key", &asked.idempotency_key)];
+        let Some((field, _)) =
+            ids.iter().find(|(_, id)| number.len() >= NUMBER_BYTES_MIN && id.contains(number))
+        else {
+            return Ok(());
+        };
+        if self.reads.is_known(&make.request.scoped_key(), deadline).await? {
+            return Ok(());
+        }
+        let why = "contains the customer number, which would outlast an erasure; use the link's id instead";
+        Err(refused(Refusal::field(*field, why)))
+    }
+}
 
 #[tonic::async_trait]
 impl Households for Api {

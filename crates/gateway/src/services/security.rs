@@ -110,7 +110,7 @@ impl Api {
         let shard = self.router.shards().shard(account.id.slot());
         let newest = self.reads.children(shard, &[scan], deadline).await?.concat();
         let orders = FreezeOrder::standing(account, newest.first().map(|it| &*it.value));
-        Ok(orders.into_iter().map(convert::freeze_order).collect())
+        Ok(orders.iter().map(convert::freeze_order).collect())
     }
 
     async fn risk_decisions(

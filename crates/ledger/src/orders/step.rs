@@ -69,6 +69,12 @@ pub enum Effect {
     },
     /// Notes that credentials of an account have ended, in [`crate::Decided::revoked`]. It changes no state.
     Revoked(AccountId),
+    /// Tells the shard of an account that gets a copy of this order's annotation which wallet's erasure must hide it. Below
+    /// [`crate::Feature::ErasedPayers`] it is dropped.
+    NameSubject {
+        wallet: AccountId,
+        reader: AccountId,
+    },
     /// Tells the credit lines of a wallet on this shard that its means of payment have changed.
     TellLines(AccountId),
     /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's
@@ -313,6 +319,7 @@ impl Effect {
             | Self::CountPayment(..)
             | Self::Audit(_)
             | Self::Revoked(_)
+            | Self::NameSubject { .. }
             | Self::ShareKey { .. } => true,
             Self::Lend { needed, .. } => has_own_position || *needed == 0,
             Self::Meter(_) => matches!(trigger, Trigger::Made { .. }),

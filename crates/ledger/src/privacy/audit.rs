@@ -4,7 +4,7 @@ use crate::codec;
 use crate::ledger::Ledger;
 use crate::model::id::AccountId;
 use crate::privacy::{Cipher, Rewrite};
-use crate::protocol::audit::{AUDIT_RECORDS, AuditRecord};
+use crate::protocol::audit::{AUDIT_RECORDS, AuditAction, AuditRecord, REFERENCE};
 use crate::protocol::child::Parent;
 
 impl Ledger {
@@ -38,6 +38,13 @@ impl Ledger {
         if let Some(mut alias) = what.subject.strip_prefix("aliases/").map(str::to_owned) {
             each(&mut alias);
             what.subject = format!("aliases/{alias}");
+        }
+        if what.action == AuditAction::Freeze
+            && let Some((change, reference)) = what.detail.split_once(REFERENCE)
+        {
+            let mut reference = reference.to_owned();
+            each(&mut reference);
+            what.detail = format!("{change}{REFERENCE}{reference}");
         }
         if let Some(rules) = self.products.text_rules() {
             rules.audited(what, each);

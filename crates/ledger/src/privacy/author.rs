@@ -21,7 +21,9 @@ const UNKNOWN_ALIAS: u128 = 1;
 impl Attachments {
     fn has_text(&self) -> bool {
         let by = self.attribution.as_ref().or(self.operator_write.as_ref().map(|it| &it.by));
-        !self.annotation.is_empty() || by.is_some_and(|by| !by.reason.is_empty())
+        !self.annotation.is_empty()
+            || self.freeze_reference.is_some()
+            || by.is_some_and(|by| !by.reason.is_empty())
     }
 }
 

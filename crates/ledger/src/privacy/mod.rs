@@ -28,12 +28,17 @@ pub use self::reveal::{Rewrite, TextRules};
 pub use crate::protocol::message::privacy::{PrivacyMessage, Secret};
 
 use crate::feature::Feature;
+use crate::history::children::ChildScan;
 use crate::ledger::Ledger;
-use crate::model::id::AccountId;
+use crate::model::id::{AccountId, OrderId};
 use crate::orders::product::Present;
+use crate::protocol::child::{Family, Parent};
 use crate::protocol::message::Message;
 use crate::protocol::message::privacy::Person;
 use crate::protocol::rejection::Rejection;
+
+/// A charge's text is written before its payer is known. So a shard with a copy of it learns the payer in a record of this family.
+const SUBJECTS: Family = Family(37);
 
 impl Ledger {
     /// Whether the leader should propose [`crate::AuditEntry::Entropy`].
@@ -94,6 +99,27 @@ impl Ledger {
         }
     }
 
+    /// Runs [`crate::Effect::NameSubject`].
+    pub(crate) fn name_subject(&mut self, order: OrderId, wallet: AccountId, reader: AccountId) {
+        if self.has(Feature::ErasedPayers) && !self.is_here(&reader) {
+            let message = Message::Privacy(Box::new(PrivacyMessage::Subject(order, wallet)));
+            self.channels.send(self.shard_of(&reader), message);
+        }
+    }
+
+    /// The scan that finds the subject of another shard's order.
+    #[must_use]
+    pub fn subject_scan(order: OrderId) -> ChildScan {
+        ChildScan::newest(Parent { family: SUBJECTS, owner: order.to_u128() })
+    }
+
+    /// The wallet in a child of [`Self::subject_scan`], if it is erased.
+    #[must_use]
+    pub fn erased_subject(&self, value: &[u8]) -> Option<AccountId> {
+        let wallet = AccountId::from_u128(u128::from_be_bytes(value.try_into().ok()?));
+        self.is_erased(wallet).then_some(wallet)
+    }
+
     #[inline(never)]
     pub(crate) fn take_privacy(&mut self, from: u16, number: u64, message: &PrivacyMessage) {
         self.output.unanswered.push((from, number, None));
@@ -107,6 +133,9 @@ impl Ledger {
                 self.store_annotation(*object, value);
             }
             PrivacyMessage::Erased(wallet) => self.erase(*wallet),
+            PrivacyMessage::Subject(order, wallet) => {
+                self.add_child(Self::subject_scan(*order).parent, &wallet.to_u128().to_be_bytes());
+            }
         }
     }
 

@@ -13,6 +13,9 @@ use crate::protocol::message::privacy::Secret;
 
 pub(crate) const AUDIT_RECORDS: Family = Family(65);
 
+/// Precedes a freeze's reference, at the end of its detail.
+pub(crate) const REFERENCE: &str = ", reference ";
+
 /// The kind of a privileged action. The numbers are stored, and are those of the public API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, EnumIter, VariantArray)]
 pub enum AuditAction {

@@ -280,7 +280,10 @@ fn pay(
     if present.has(Feature::ChargeTransfers) {
         body.add_transfer(present.transfer());
     }
-    Ok(body.end_bill(body.step(settlement(&payment)).report(created).report(event), order))
+    let subject = Effect::NameSubject { wallet: payer, reader: merchant };
+    let subject = body.merchant_beside(order.id).is_none().then_some(subject);
+    let step = body.step(settlement(&payment)).with(subject);
+    Ok(body.end_bill(step.report(created).report(event), order))
 }
 
 /// A partner returns part of a share. After settlement it is passed on to the merchant at once.
@@ -353,10 +356,12 @@ fn share(
     if body.partners.len() > PARTNERS_MAX {
         return Err(Rejection::TooManyShares);
     }
+    let subjects =
+        shares.iter().map(|&(reader, _)| Effect::NameSubject { wallet: payer, reader }).collect();
     let pays = shares.into_iter().map(|(receiver, amount)| Payout { receiver, amount });
     body.paid = Some((payer, after));
     let event = body.report(EventKind::ChargeShared { shared: after.shared() });
-    Ok(body.step(order.due).post(Movement::pay(pays).strict()).report(event))
+    Ok(body.step(order.due).with_all(subjects).post(Movement::pay(pays).strict()).report(event))
 }
 
 /// Pays the merchant what the charge holds of its payment, less the fee.

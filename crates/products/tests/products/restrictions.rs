@@ -409,6 +409,13 @@ fn each_court_order_and_risk_case_is_lifted_by_itself() {
         assert_eq!(order(scene, by, DEBIT, Some("b")), Ok(DEBIT));
         assert_eq!(order(scene, by, None, Some("b")), Ok(DEBIT));
         assert_eq!(order(scene, by, None, None), Ok(None));
+
+        assert_eq!(order(scene, by, ALL, None), Ok(ALL));
+        for scope in [None, DEBIT] {
+            assert_eq!(order(scene, by, scope, Some("unnamed-1")), Err(Rejection::NotFrozen));
+        }
+        assert_eq!(order(scene, by, DEBIT, Some("unnamed-4")), Ok(DEBIT));
+        assert_eq!(order(scene, by, None, Some("unnamed-4")), Ok(None));
     }
 }
 

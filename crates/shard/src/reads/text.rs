@@ -97,7 +97,11 @@ fn has_erased_side(
 }
 
 fn counter_of(event: &Event) -> Option<AccountId> {
-    let EventKind::Posted { counter, .. } = EventKind::read(&event.what)? else { return None };
+    let (EventKind::Posted { counter, .. } | EventKind::ChargePaid { payer: counter, .. }) =
+        EventKind::read(&event.what)?
+    else {
+        return None;
+    };
     Some(counter)
 }
 

@@ -49,6 +49,15 @@ impl Fields<'_> {
     }
 }
 
+/// The wallet and the link of a new bill.
+#[must_use]
+pub fn link_of(
+    asked: &v1::CreateChargeRequest,
+    context: TenantContext<'_>,
+) -> Option<(AccountId, LinkId)> {
+    Fields::of(context).bill_link("bill_link", &asked.bill_link)
+}
+
 impl ToIntent for v1::SetBillerRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let (key, context) = (key(&self.idempotency_key)?, context.into());

@@ -19,9 +19,10 @@ pub fn password_status(password: Option<Password>, now: Time) -> v1::PasswordSta
 }
 
 #[must_use]
-pub fn freeze_order(FreezeOrder { placer, scope, reference }: FreezeOrder) -> v1::FreezeOrder {
-    let v1::Freeze { authority, scope } = super::reads::freeze(placer.authority(), scope);
-    v1::FreezeOrder { authority, scope, reference }
+pub fn freeze_order(order: &FreezeOrder) -> v1::FreezeOrder {
+    let v1::Freeze { authority, scope } =
+        super::reads::freeze(order.placer.authority(), order.scope);
+    v1::FreezeOrder { authority, scope, reference: order.name() }
 }
 
 /// One of an account's risk decisions. `None` if a newer release wrote it.

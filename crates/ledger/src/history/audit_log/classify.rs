@@ -8,7 +8,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::freeze::{Authority, FreezeScope};
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::orders::product::Input;
-use crate::protocol::audit::{Attribution, AuditAction, AuditRecord, Privileged};
+use crate::protocol::audit::{Attribution, AuditAction, AuditRecord, Privileged, REFERENCE};
 use crate::protocol::batch::{Command, Request};
 use crate::protocol::directory::{Name, Record};
 
@@ -52,7 +52,7 @@ impl Ledger {
             _ => return None,
         };
         if let Some(reference) = command.freeze_reference() {
-            what.detail = format!("{}, reference {reference}", what.detail);
+            what.detail = format!("{}{REFERENCE}{reference}", what.detail);
         }
         Some((*tenant, what))
     }

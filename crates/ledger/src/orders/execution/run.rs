@@ -193,6 +193,8 @@ impl Ledger {
                 self.audit_policy(order.tenant, what);
             } else if let Effect::ShareKey { wallet, reader } = *effect {
                 self.share_key(wallet, reader);
+            } else if let Effect::NameSubject { wallet, reader } = *effect {
+                self.name_subject(order.id, wallet, reader);
             } else if let Effect::Revoked(account) = *effect
                 && let Some(guard) = self.products.guard()
             {

@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 
 use bincode::{Decode, Encode};
 
-use crate::model::id::AccountId;
+use crate::model::id::{AccountId, OrderId};
 use crate::protocol::message::Annotated;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
@@ -15,6 +15,8 @@ pub enum PrivacyMessage {
     /// An encrypted annotation, as it is stored.
     Annotation(TextKey, Annotated, Vec<u8>),
     Erased(AccountId),
+    /// The wallet that an order's annotation has turned out to be about.
+    Subject(OrderId, AccountId),
 }
 
 /// The key under which one shard encrypts one wallet's text.
