@@ -47,6 +47,9 @@ pub(super) struct Args {
     /// Start after this cursor, and publish only its part of the feed; a part needs it at every start
     #[arg(long, value_name = "CURSOR", conflicts_with = "since", value_parser = cursor)]
     cursor: Option<String>,
+    /// Also publish memos, metadata and reasons, which an erasure cannot remove from NATS
+    #[arg(long)]
+    with_text: bool,
     /// Print the cursor at which the stream ends, and publish nothing; stop its feed first
     #[arg(long)]
     show_cursor: bool,

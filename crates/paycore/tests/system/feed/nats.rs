@@ -5,6 +5,7 @@ mod login;
 mod parts;
 mod recovery;
 mod replicated;
+mod text;
 
 use std::process::{Child, Command, Stdio};
 

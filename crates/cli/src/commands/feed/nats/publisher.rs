@@ -18,8 +18,10 @@ use async_nats::jetstream::stream::{Config, RawMessageErrorKind, Stream};
 use client::Client;
 use client::feed::FeedItem;
 use futures::{StreamExt, TryStreamExt};
+use ledger::Annotation;
 use tokio::time::{MissedTickBehavior, interval};
 use wire::lists::FeedPart;
+use wire::proto::v1;
 
 use super::Args;
 use super::checkpoint::Checkpoint;
@@ -89,7 +91,7 @@ impl<'a> Publisher<'a> {
                 batch = batches.next() => {
                     let Some(batch) = batch else { return Ok(()) };
                     let batch = batch.into_iter().collect::<Result<Vec<_>, _>>();
-                    self.publish(&batch.map_err(of_feed)?).await?;
+                    self.publish(&mut batch.map_err(of_feed)?).await?;
                 }
                 _ = checks.tick() => self.check_stream().await?,
             }
@@ -127,7 +129,10 @@ impl<'a> Publisher<'a> {
         Ok(())
     }
 
-    async fn publish(&mut self, batch: &[FeedItem]) -> Result<(), Interruption> {
+    async fn publish(&mut self, batch: &mut [FeedItem]) -> Result<(), Interruption> {
+        if !self.args.with_text {
+            batch.iter_mut().filter_map(|item| item.event.as_mut()).for_each(remove_text);
+        }
         let unstored = self.append(batch, "").await?;
         if !unstored.is_empty() {
             let id_suffix = format!(".{:016x}", rand::random::<u64>());
@@ -228,6 +233,19 @@ impl<'a> Publisher<'a> {
             }
             Err(why) => Err(Interruption::of_nats(why)),
         }
+    }
+}
+
+/// Leaves what an erasure would, because none can reach the stream.
+fn remove_text(event: &mut v1::Event) {
+    event.memo.clear();
+    event.metadata.retain(|key, _| !Annotation::is_personal(key));
+    // Only a refund's reason is a caller's text.
+    if !event.refund.is_empty() {
+        event.reason.clear();
+    }
+    if let Some(notice) = &mut event.closure {
+        notice.objection.clear();
     }
 }
 
