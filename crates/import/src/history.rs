@@ -93,8 +93,8 @@ pub trait History {
     /// Writes a bookmark, unless it exists.
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure>;
 
-    /// The tenant's secret for the hashes of new namespaces, or an empty text.
-    async fn secret(&self) -> Result<String, Failure>;
+    /// The tenant's secret for the hashes of new namespaces.
+    async fn secret(&self) -> Result<v1::GetImportSecretResponse, Failure>;
 
     /// The tenant's number.
     async fn tenant(&self) -> Result<u32, Failure>;
@@ -223,7 +223,7 @@ impl History for ClusterHistory<'_> {
         }
     }
 
-    async fn secret(&self) -> Result<String, Failure> {
+    async fn secret(&self) -> Result<v1::GetImportSecretResponse, Failure> {
         Ok(self.retry(|| self.client.import_secret()).await?)
     }
 

@@ -31,6 +31,8 @@ pub(crate) struct Map {
     /// What is hashed after the namespace: see [`crate::salt`].
     #[serde(skip)]
     pub(super) salt: String,
+    /// Whether names may be hashed without that salt.
+    pub(super) hashes: Option<crate::salt::Hashes>,
     /// ISO 4217.
     currency: String,
     /// How many times each row is paid.

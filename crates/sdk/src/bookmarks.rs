@@ -32,8 +32,8 @@ impl Client {
     ///
     /// # Errors
     /// When the cluster does not answer, or the key may only read.
-    pub async fn import_secret(&self) -> Result<String, Error> {
-        Ok(self.read(v1::GetImportSecretRequest {}).await?.secret)
+    pub async fn import_secret(&self) -> Result<v1::GetImportSecretResponse, Error> {
+        self.read(v1::GetImportSecretRequest {}).await
     }
 
     /// Reads many bookmarks in few calls.

@@ -41,8 +41,7 @@ impl Bookmarks for Api {
         let grant = self.authorize_batch(&call)?;
         grant.charge_one().map_err(status::rate_limited)?;
         let Caller { deadline, trace: _traced, .. } = self.caller(&grant, &call);
-        let secret = self.import_secret(grant.tenant, deadline).await?;
-        Ok(Response::new(v1::GetImportSecretResponse { secret }))
+        self.import_secret(grant.tenant, deadline).await.map(Response::new)
     }
 
     async fn lookup_progress(
@@ -93,16 +92,25 @@ impl Api {
         })
     }
 
-    /// Level 1 did not record its imports, so in a cluster that began there, no namespace is known to be new.
-    async fn import_secret(&self, tenant: TenantId, deadline: Instant) -> Result<String, Status> {
-        let Some(passwords) = &self.passwords else { return Ok(String::new()) };
-        if !self.reads.has(Feature::PrivateFileRecords, &[], deadline).await?
-            || self.reads.indexed_since(tenant, AccountId::from_u128(0), deadline).await?
-                != Some(Time(0))
-        {
-            return Ok(String::new());
+    async fn import_secret(
+        &self,
+        tenant: TenantId,
+        deadline: Instant,
+    ) -> Result<v1::GetImportSecretResponse, Status> {
+        if !self.reads.has(Feature::PrivateFileRecords, &[], deadline).await? {
+            return Ok(v1::GetImportSecretResponse::default());
         }
-        Ok(hex::encode(passwords.lasting_secret().derive(b"import", &tenant.0.to_be_bytes())))
+        let recorded_since =
+            self.reads.indexed_since(tenant, AccountId::from_u128(0), deadline).await?;
+        let secret = self
+            .passwords
+            .as_ref()
+            .map(|it| it.lasting_secret().derive(b"import", &tenant.0.to_be_bytes()));
+        Ok(v1::GetImportSecretResponse {
+            secret: secret.map(hex::encode).unwrap_or_default(),
+            is_required: true,
+            may_have_unrecorded_imports: recorded_since != Some(Time(0)),
+        })
     }
 
     async fn outcome_so_far(

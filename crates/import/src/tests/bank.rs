@@ -222,8 +222,13 @@ impl History for Bank {
         Ok(if is_same { Written::Stored } else { Written::Conflict })
     }
 
-    async fn secret(&self) -> Result<String, Failure> {
-        Ok(self.secret.get().to_owned())
+    async fn secret(&self) -> Result<wire::proto::v1::GetImportSecretResponse, Failure> {
+        let secret = self.secret.get().to_owned();
+        Ok(wire::proto::v1::GetImportSecretResponse {
+            is_required: !secret.is_empty(),
+            may_have_unrecorded_imports: secret == "from level 1",
+            secret,
+        })
     }
 
     async fn tenant(&self) -> Result<u32, Failure> {

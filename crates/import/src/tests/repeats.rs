@@ -110,7 +110,10 @@ async fn only_a_new_namespace_hashes_its_names_with_the_secret() {
     let (bank, old) = (Bank::reliable(), with_identity());
     assert_eq!(import(&bank, &old, "1,1,s1,5.00\n").await, Ok(1));
     bank.secret.set("first");
-    assert_eq!(import(&bank, &old, "1,1,s1,5.00\n2,1,s1,1.00\n").await, Ok(1));
+    assert_eq!(import(&bank, &old, "1,1,s1,5.00\n").await, Ok(0));
+    let longer = "1,1,s1,5.00\n2,1,s1,1.00\n";
+    assert!(import(&bank, &old, longer).await.unwrap_err().contains("began without a secret"));
+    assert_eq!(import(&bank, &format!("hashes = 'unkeyed'\n{old}"), longer).await, Ok(1));
     assert_eq!(bank.posted(shop("s1")), Some(600));
 
     let new = old.replace("\"t\"", "\"new\"");
@@ -123,6 +126,11 @@ async fn only_a_new_namespace_hashes_its_names_with_the_secret() {
         let why = import(&bank, &new, "1,1,s1,7.00\n").await.unwrap_err();
         assert!(why.contains("secret_for_owners"), "{why}");
     }
+
+    bank.secret.set("from level 1");
+    let (third, row) = (old.replace("\"t\"", "\"third\""), "1,1,s1,9.00\n");
+    assert!(import(&bank, &third, row).await.unwrap_err().contains("feature level 1"));
+    assert_eq!(import(&bank, &format!("hashes = 'keyed'\n{third}"), row).await, Ok(1));
 }
 
 /// Opens a payer and a shop. Returns a map and a row for them, by namespace and by identity and amount.
