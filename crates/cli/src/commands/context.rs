@@ -9,7 +9,7 @@ use client::{Account, AccountId, Client, Freshness, Money, Posted, Request, Subj
 use ledger::{Blocker, Currency, Rejection};
 use serde::Serialize;
 
-use super::own_endpoint::check_endpoint;
+use super::own_endpoint::{check_endpoint, check_key};
 use super::resolver::Resolver;
 use app::context::Aliases;
 use app::exit::Failure;
@@ -48,6 +48,7 @@ impl<'a> CliContext<'a> {
     pub(super) fn new(invocation: &'a Invocation) -> Result<Self, Failure> {
         let (aliases, client) = (invocation.aliases()?, &invocation.settings.client);
         check_endpoint(invocation, &aliases)?;
+        check_key(invocation, &aliases)?;
         Ok(Self { invocation, resolver: Resolver::new(client.clone(), aliases) })
     }
 

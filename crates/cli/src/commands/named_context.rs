@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use serde::Serialize;
 
+use super::own_endpoint::replaces_key;
 use app::Invocation;
 use app::config::settings::{Secret, check_endpoint};
 use app::context::{Aliases, Contexts, DEFAULT, Target};
@@ -76,7 +77,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let contexts = Contexts::of_user()?;
     match &args.command {
         Command::List => {}
-        Command::Use { name } => contexts.choose(name)?,
+        Command::Use { name } => choose(&contexts, name)?,
         Command::Add(add) => contexts.add(&add.name, &add.target()?)?,
         Command::Remove { name } => contexts.remove(name)?,
     }
@@ -88,6 +89,17 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+/// An exported key would follow the switch to the other cluster.
+fn choose(contexts: &Contexts, name: &str) -> Result<(), Failure> {
+    let key = std::env::var("PAYCORE_API_KEY").unwrap_or_default();
+    let is_switch = contexts.current()?.as_deref().unwrap_or(DEFAULT) != name;
+    if is_switch && !key.is_empty() && replaces_key(&Aliases::open(contexts.find(name)?)?, &key) {
+        let why = format!("the context `{name}` has its own API key, but PAYCORE_API_KEY is set");
+        return Err(Failure::config(why).with_hint("unset it first"));
+    }
+    contexts.choose(name)
 }
 
 impl Add {

@@ -252,6 +252,16 @@ fn a_context_is_selected_by_flag_variable_or_choice() {
     let mut leftover = shell.paycore("audit --context three");
     let leftover = leftover.env("PAYCORE__CLIENT__ENDPOINT", url).output().unwrap();
     assert!(String::from_utf8(leftover.stderr).unwrap().contains("unset the variable"));
+    succeeds(&shell, &format!("context add four -e http://{}", stranger.local_addr().unwrap()));
+    for (key, words, cause) in [
+        ("pk_y", "audit --context three", "has its own API key"),
+        ("pk_y", "context use two", "has its own API key"),
+        ("pk_x", "audit --context four", "has the key of the context `three`"),
+    ] {
+        let said = shell.paycore(words).env("PAYCORE_API_KEY", key).output().unwrap().stderr;
+        assert!(String::from_utf8(said).unwrap().contains(cause), "{words}");
+    }
+    succeeds(&shell, "context remove four");
     fails(&shell, "config show --context tree", (78, "no context `tree`"));
     fails(&shell, "context use ../two", (64, "not a valid context name"));
     succeeds(&shell, "context remove three");
