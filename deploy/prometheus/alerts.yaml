@@ -175,6 +175,14 @@ groups:
         annotations:
           summary: "the last scheduled check of the continuous backup in {{ $labels.namespace }} failed"
           action: "The backup may not restore. Read `kubectl logs --all-containers --ignore-errors -l app.kubernetes.io/component=backup-check`."
+      - alert: PaycoreLevelNotRaised
+        # The day is for the upgrade, and for deciding whether to go back.
+        expr: max by (job) (paycore_feature_levels_behind) > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster has run a new release at the old feature level for a day"
+          action: "The faults that the release corrects remain until the raise (docs/reference/features.md). Run `paycore cluster raise-level` (docs/upgrades.md)."
       - alert: PaycoreErasureLate
         expr: paycore_erasure_pending_seconds > 20 * 3600
         for: 15m

@@ -17,3 +17,13 @@ tests:
       - expr: count by (bank) (ALERTS{alertname="PaycoreBankNotReconciled", alertstate="firing"})
         eval_time: 50h
         exp_samples: [{labels: '{bank="1"}', value: 1}, {labels: '{bank="3"}', value: 1}]
+
+  - name: one cluster is raised on the day of its upgrade, and the other is forgotten
+    interval: 5m
+    input_series:
+      - {series: 'paycore_feature_levels_behind{job="raised",shard="0"}', values: '1x200 0x111'}
+      - {series: 'paycore_feature_levels_behind{job="forgotten",shard="0"}', values: '1x312'}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="PaycoreLevelNotRaised", alertstate="firing"})
+        eval_time: 25h
+        exp_samples: [{labels: '{job="forgotten"}', value: 1}]

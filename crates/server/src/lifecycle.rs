@@ -194,7 +194,9 @@ fn read_replica(
     let leads = replica.group().leadership().borrow().leads;
     let behind = status.applied.saturating_sub(status.checkpoint.unwrap_or(0));
     let history = replica.history_status();
+    let level = replica.with_ledger(|ledger| ledger.directory().level());
     readings.extend([
+        of(series::LEVELS_BEHIND, f64::from(ledger::LEVEL_MAX.saturating_sub(level))),
         of(series::HISTORY, float(history.local_bytes)).with("place", &"local"),
         of(series::HISTORY, float(history.archived_bytes)).with("place", &"archive"),
         of(series::ARCHIVE_LAG, float(history.lag_ms.unwrap_or(0) / 1_000)),

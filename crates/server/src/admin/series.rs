@@ -35,6 +35,7 @@ series! {
     LOG_BYTES = "paycore_log_written_bytes_total", "Bytes of the log written and synced since the process began.";
     ROOM = "paycore_disk_has_room", "0 when the disk is so full that the node proposes nothing.";
     DAMAGE = "paycore_disk_damage_timestamp_seconds", "When the node last stopped for damaged data on its disk; 0 if never. It survives restarts.";
+    LEVELS_BEHIND = "paycore_feature_levels_behind", "How many feature levels this release knows above the one that the shard is at.";
     ERASURE_PENDING = "paycore_erasure_pending_seconds", "Age of the oldest erasure whose data may still be on this node's disk. 0 if there is none.";
     BACKUP_LAG = "paycore_backup_lag_seconds", "Time since the newest moment that a continuous backup has in full, as it last reported to this node. Take the minimum over nodes.";
     CERTIFICATE = "paycore_certificate_expiry_timestamp_seconds", "When a certificate of the process expires: ca, cert or public_cert.";
