@@ -285,7 +285,7 @@ func receiveWebhook(t *testing.T, client *Client) {
 		return must(client.GetEndpointSecret(t.Context(), &v1.GetEndpointSecretRequest{Account: shop}))
 	}
 	must(client.SetEndpoint(t.Context(), &v1.SetEndpointRequest{Account: shop, Url: receiver.URL}))
-	must(client.RotateEndpointSecret(t.Context(), &v1.RotateEndpointSecretRequest{Account: shop}))
+	must(client.RotateEndpointSecret(t.Context(), &v1.RotateEndpointSecretRequest{Account: shop, KeepOldKeys: true}))
 	webhook := must(NewWebhook(keys()))
 	posted := must(client.Transfer(t.Context(), &v1.TransferRequest{DebitAccount: "acc_lin", CreditAccount: shop, Amount: yuan(888)}))
 

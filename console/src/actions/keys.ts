@@ -46,7 +46,7 @@ export const rotateKey = ({ name: old, tenant, scope, expire_time }: ApiKey) =>
 export const revokeKey = ({ name }: ApiKey) =>
   action({
     title: t(`Revoke ${name}`, `吊销 ${name}`),
-    hint: t('Every gateway refuses it within two seconds. This cannot be undone.', '所有网关将在两秒内拒绝该密钥，此操作无法撤销。'),
+    hint: t('Gateways refuse it within two seconds, or a minute if they are cut off. This cannot be undone.', '网关将在两秒内（失联的网关在一分钟内）拒绝该密钥，此操作无法撤销。'),
     isPrivileged: true,
     fields: {
       credentials: {

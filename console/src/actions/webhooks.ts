@@ -64,13 +64,22 @@ export const rotateSecret = (account: string) =>
   action({
     title: t('Rotate the keys', '轮换密钥'),
     hint: t(
-      'This replaces the signing secret and the encryption key. The previous ones last for 24 hours, in which no other rotation is possible.',
-      '将同时更换签名密钥和加密密钥。旧密钥保留 24 小时，期间不能再次轮换。',
+      'This replaces the signing secret and the encryption key. While the previous ones last, only a leak allows another rotation.',
+      '将同时更换签名密钥和加密密钥。旧密钥保留期间，仅在泄露时可再次轮换。',
     ),
-    fields: {},
-    command: (_, key) => command(account, 'rotate', key),
-    async run(_, key) {
-      await post(`${endpointPath(account)}:rotate`, {}, key);
+    fields: {
+      old: {
+        label: t('The previous keys', '旧密钥'),
+        choices: [
+          ['', t('Choose…', '请选择…')],
+          ['keep', t('Keep them for 24 hours', '保留 24 小时')],
+          ['revoke', t('End them now: one has leaked', '立即作废：密钥已泄露')],
+        ],
+      },
+    },
+    command: ({ old }, key) => command(account, 'rotate', key, [], { 'keep-old-keys': old === 'keep', 'revoke-old-keys': old === 'revoke' }),
+    async run({ old }, key) {
+      await post(`${endpointPath(account)}:rotate`, { keep_old_keys: old === 'keep', revoke_old_keys: old === 'revoke' }, key);
       return new NextStep(showSecret(account, t('The keys have been rotated.', '密钥已轮换。')));
     },
   });

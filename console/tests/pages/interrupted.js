@@ -97,7 +97,7 @@ test('Interrupted: a rotation is not repeated when its keys cannot be read', asy
   const before = await api(`${endpoint}/secret`);
   await visit('webhooks/acc_rotated', { refusals: [/\/secret$/] }, async (user) => {
     await user.refuseOnce('**/secret', 'PERMISSION_DENIED');
-    await user.fill('Rotate');
+    await user.fill('Rotate', { old: 'keep' });
     await user.submit();
     await user.sees('PERMISSION_DENIED', user.dialog);
     await user.submitForSecrets();

@@ -25,7 +25,7 @@ for (const account of ['acc_hooked', '']) {
 
       const show = await user.fill('Secret');
       const before = await user.submitForSecrets();
-      const rotate = await user.fill('Rotate');
+      const rotate = await user.fill('Rotate', { old: 'keep' });
       await user.submitAndLoseAnswer();
       const after = await user.submitForSecrets();
       const path = account ? `accounts/${account}/endpoint` : 'endpoint';

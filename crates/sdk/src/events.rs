@@ -185,7 +185,8 @@ impl EndpointRequest {
     #[must_use]
     pub fn rotate(account: AccountId) -> Self {
         let account = account_name(account);
-        let message = v1::RotateEndpointSecretRequest { account, ..Default::default() };
+        let message =
+            v1::RotateEndpointSecretRequest { account, keep_old_keys: true, ..Default::default() };
         Self::fresh(Wanted::Rotate(message))
     }
 

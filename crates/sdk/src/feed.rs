@@ -112,7 +112,11 @@ impl Client {
 
     async fn rotate_tenant_keys(&self, key: &str, revoke_old_keys: bool) -> Result<Posted, Error> {
         let idempotency_key = key.to_owned();
-        let request = v1::RotateTenantEndpointSecretRequest { idempotency_key, revoke_old_keys };
+        let request = v1::RotateTenantEndpointSecretRequest {
+            idempotency_key,
+            revoke_old_keys,
+            keep_old_keys: !revoke_old_keys,
+        };
         Posted::read(&self.read(request).await?)
     }
 

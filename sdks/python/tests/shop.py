@@ -64,7 +64,7 @@ merchant = shop.open_account({"currency_code": "CNY"})["resource"]
 receiver = ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
 shop.set_endpoint(merchant, {"url": f"http://127.0.0.1:{receiver.server_port}/"})
 # During a rotation the older key encrypts, so the SDK must try both.
-shop.rotate_endpoint_secret(merchant)
+shop.rotate_endpoint_secret(merchant, {"keep_old_keys": True})
 secret = shop.get_endpoint_secret(merchant)
 webhook = paycore.Webhook(secret["signing_secrets"], secret["sealing_keys"])
 threading.Thread(target=receiver.serve_forever, daemon=True).start()

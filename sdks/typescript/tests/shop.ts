@@ -66,7 +66,7 @@ await once(receiver, "listening");
 const keys = shop
   .setEndpoint(merchant, { url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/` })
   // During a rotation the older key encrypts, so the SDK must try both.
-  .then(() => shop.rotateEndpointSecret(merchant))
+  .then(() => shop.rotateEndpointSecret(merchant, { keep_old_keys: true }))
   .then(() => shop.getEndpointSecret(merchant))
   .then((secret) => new Webhook(secret.signing_secrets, secret.sealing_keys));
 receiver.on("request", (request, response) => void keys.then((webhook) => receive(webhook, request, response)));

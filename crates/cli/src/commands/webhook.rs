@@ -37,8 +37,8 @@ enum Command {
     /// Show the signing secret and the encryption key
     #[command(after_help = "Example:\n  paycore webhook secret acc_shop")]
     Secret(Read),
-    /// Create new keys; the previous ones stay in use for 24 hours
-    #[command(after_help = "Example:\n  paycore webhook rotate acc_shop")]
+    /// Create new keys, and end the previous ones at once or after 24 hours
+    #[command(after_help = "Example:\n  paycore webhook rotate acc_shop --keep-old-keys")]
     Rotate(Rotate),
     /// Deliver past events again
     #[command(
@@ -112,9 +112,19 @@ pub(super) struct Change {
 pub(super) struct Rotate {
     #[command(flatten)]
     change: Change,
+    #[command(flatten)]
+    old_keys: OldKeys,
+}
+
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = false)]
+pub(super) struct OldKeys {
+    /// Keep the previous keys in use for 24 hours, because none has leaked
+    #[arg(long)]
+    keep_old_keys: bool,
     /// Retire all earlier keys at once, because one has leaked
     #[arg(long)]
-    revoke_old_keys: bool,
+    pub(super) revoke_old_keys: bool,
 }
 
 #[derive(Debug, clap::Args)]
@@ -177,8 +187,11 @@ pub(super) fn stop(args: &Change, context: &CliContext<'_>) -> Result<(), Failur
 
 pub(super) fn rotate(args: &Rotate, context: &CliContext<'_>) -> Result<(), Failure> {
     let Change { account, key } = &args.change;
-    let make =
-        if args.revoke_old_keys { EndpointRequest::revoke_keys } else { EndpointRequest::rotate };
+    let make = if args.old_keys.revoke_old_keys {
+        EndpointRequest::revoke_keys
+    } else {
+        EndpointRequest::rotate
+    };
     change("keys rotated", &make(context.account(account)?), account, key, context)
 }
 

@@ -143,6 +143,7 @@ impl Api {
             idempotency_key: key("rotate"),
             account: account(),
             revoke_old_keys: true,
+            keep_old_keys: false,
         };
         let forget = v1::SetPayeeRequest {
             idempotency_key: key("forget"),

@@ -267,6 +267,27 @@ pub(super) fn hide_path(grant: &Grant, text: &mut String) {
     }
 }
 
+impl Api {
+    /// Neither default is safe: a leak must end the old keys, and a receiver needs time to install the new ones.
+    pub(super) async fn check_rotation(
+        &self,
+        keeps: bool,
+        revokes: bool,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let why = match (keeps, revokes) {
+            (true, false) => return Ok(()),
+            (false, true) => return self.reads.require(Feature::GuardedRotations, deadline).await,
+            (true, true) => "cannot be combined with `revoke_old_keys`",
+            (false, false) if self.reads.has(Feature::GuardedRotations, &[], deadline).await? => {
+                "is missing; set it for a routine rotation, or `revoke_old_keys` if a key has leaked"
+            }
+            (false, false) => return Ok(()),
+        };
+        Err(refused(Refusal::field("keep_old_keys", why)))
+    }
+}
+
 #[tonic::async_trait]
 impl Events for Api {
     type WatchEventsStream = Told;
@@ -309,9 +330,7 @@ impl Events for Api {
         call: Request<v1::RotateEndpointSecretRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
-        if asked.revoke_old_keys {
-            self.reads.require(Feature::GuardedRotations, caller.deadline).await?;
-        }
+        self.check_rotation(asked.keep_old_keys, asked.revoke_old_keys, caller.deadline).await?;
         respond(self.writer.write(grant.read(asked), caller).await)
     }
 

@@ -1,7 +1,7 @@
 //! Changes and reads the parts of a tenant's webhook endpoint. [`products::endpoint::tenant`] explains them.
 
 use futures::future::try_join_all;
-use ledger::{Feature, Order, Rejection, Slot};
+use ledger::{Order, Rejection, Slot};
 use products::endpoint::tenant::{PartAction, part_id};
 use products::endpoint::{Action, Body, Clear};
 use runtime::Instant;
@@ -72,12 +72,9 @@ impl TenantEndpoint<'_> {
         &self,
         request: &v1::RotateTenantEndpointSecretRequest,
     ) -> Result<v1::Posted, Status> {
-        let action = if request.revoke_old_keys {
-            self.api.reads.require(Feature::GuardedRotations, self.deadline).await?;
-            Action::Revoke
-        } else {
-            Action::Rotate
-        };
+        let revokes = request.revoke_old_keys;
+        self.api.check_rotation(request.keep_old_keys, revokes, self.deadline).await?;
+        let action = if revokes { Action::Revoke } else { Action::Rotate };
         self.change(self.intent(Slot::of(0), Some(&request.idempotency_key), &action)?).await
     }
 

@@ -255,11 +255,11 @@ fn a_header_is_sent_but_never_stored_or_shown() {
         let keys = cluster.json(&format!("webhook secret {}", shop.id));
         ["signing_secrets", "sealing_keys"].map(|kind| keys[kind].as_array().unwrap().len())
     };
-    cluster.json(&format!("webhook rotate {}", shop.id));
+    cluster.json(&format!("webhook rotate {} --keep-old-keys", shop.id));
     assert_eq!(counts(), [1, 2]);
     assert_eq!(next_header().unwrap(), longest);
     for (words, code) in [
-        (format!("webhook rotate {}", shop.id), "ROTATION_IN_PROGRESS"),
+        (format!("webhook rotate {} --keep-old-keys", shop.id), "ROTATION_IN_PROGRESS"),
         (format!("webhook set {} {url}other", shop.id), "HEADER_OMITTED"),
     ] {
         assert!(cluster.run(&words).2.contains(code), "{words}");

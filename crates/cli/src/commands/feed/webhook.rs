@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use crate::commands::api_view::{View, field};
 use crate::commands::context::CliContext;
-use crate::commands::webhook::HeaderFlags;
 use crate::commands::webhook::views::SecretView;
+use crate::commands::webhook::{HeaderFlags, OldKeys};
 use app::exit::Failure;
 use app::options::KeyArg;
 
@@ -37,8 +37,8 @@ enum Command {
     /// Show the signing secret and the encryption key
     #[command(after_help = "Example:\n  paycore feed webhook secret")]
     Secret,
-    /// Create new keys; the previous ones stay in use for 24 hours
-    #[command(after_help = "Example:\n  paycore feed webhook rotate")]
+    /// Create new keys, and end the previous ones at once or after 24 hours
+    #[command(after_help = "Example:\n  paycore feed webhook rotate --keep-old-keys")]
     Rotate(Rotate),
     /// Deliver past events again
     #[command(
@@ -60,9 +60,8 @@ struct Change {
 struct Rotate {
     #[command(flatten)]
     change: Change,
-    /// Retire all earlier keys at once, because one has leaked
-    #[arg(long)]
-    revoke_old_keys: bool,
+    #[command(flatten)]
+    old_keys: OldKeys,
 }
 
 #[derive(Debug, clap::Args)]
@@ -118,7 +117,7 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
             context.screen().show(&SecretView { signing_secrets, sealing_keys })
         }),
         Command::Rotate(rotate) => context.change(&rotate.change.key, |client, key| async move {
-            if rotate.revoke_old_keys {
+            if rotate.old_keys.revoke_old_keys {
                 client.revoke_tenant_endpoint_keys(&key).await
             } else {
                 client.rotate_tenant_endpoint_secret(&key).await

@@ -50,7 +50,7 @@ fn every_shard_delivers_the_wanted_types_under_one_secret() {
     let body = format!(r#"{{"url": "{}", "types": ["account.credited"]}}"#, receiver.url);
     let set = || post(&cluster.http, "/v1/endpoint:set", "first", &body).unwrap();
     assert_eq!(set().0, 200);
-    cluster.json("feed webhook rotate");
+    cluster.json("feed webhook rotate --keep-old-keys");
     assert_eq!(serde_json::from_str::<Value>(&set().1).unwrap()["replayed"], true);
     for _ in 0..20 {
         pay(&bank, &accounts, 10);

@@ -99,6 +99,7 @@ fn a_revoked_api_key_keeps_or_ends_credentials_as_told(site: &Site, mut script: 
     step(r#"as $issuer $shop/payee:set {"return_url": "https://127.0.0.1:9/thief"}"#);
     for (number, endpoint) in endpoints.iter().enumerate() {
         step(&format!(r#"as $issuer {endpoint}:set {{"url": "http://127.0.0.1:9/"}}"#));
+        step(&format!("!INVALID_FIELD {endpoint}:rotate {{}} -> keep_old_keys"));
         step(&format!("$stolen_{number}/sealing_keys/0 = as $issuer {endpoint}/secret"));
     }
     let (code, _, said) = operate("keys revoke rotated");

@@ -23,7 +23,7 @@ fn a_notification_is_retried_until_accepted_and_never_sent_to_a_blocked_address(
     let retries = |site: &Site| site.read("/v1/accounts/acc_shop/endpoint")["retries"].clone();
     until("the first attempt fails", || retries(&site).get(0).cloned());
     site.start_listener();
-    site.cluster.json("webhook rotate acc_shop");
+    site.cluster.json("webhook rotate acc_shop --keep-old-keys");
     until("the notification is accepted", || {
         site.cluster.json("clock advance 20s");
         (receiver.requests().len() > answers.len() && retries(&site) == json!([])).then_some(())

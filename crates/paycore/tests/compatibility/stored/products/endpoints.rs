@@ -23,7 +23,7 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
         round.watch(&format!("{account}/endpoint/secret"));
         account
     });
-    round.post(&format!("{active}/endpoint:rotate"), json!({}));
+    round.post(&format!("{active}/endpoint:rotate"), json!({ "keep_old_keys": true }));
     round.post(&format!("{stopped}/endpoint:stop"), json!({}));
 }
 
