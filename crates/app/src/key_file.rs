@@ -17,10 +17,12 @@
 //! expires = "2027-01-01T00:00:00Z"       # optional
 //! ```
 //!
-//! The file is replaced atomically, so a gateway reads either the old version or the new one. If
-//! the file is unreadable, a running gateway logs that and keeps its current keys.
+//! The file is replaced atomically, so a gateway reads either the old version or the new one.
+//!
+//! Deleting an entry ends nothing that its key has created. So the header lists the keys that can create something, and a file that
+//! lacks one of them is refused. The list is a comment because release 0.5.0 refuses unknown fields.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -37,6 +39,9 @@ use crate::replace_file;
 /// Ten thousand keys take half of this.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
+/// Begins the line with the names of the `tenant` and `admin` keys.
+const ISSUERS: &str = "# Remove these only with `paycore keys revoke NAME --file`:";
+
 /// The file's TOML format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -48,6 +53,9 @@ struct Kept {
     tenants: Vec<KeptTenant>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     keys: Vec<KeptKey>,
+    /// `None` in a file from before the header had them.
+    #[serde(skip)]
+    issuers: Option<BTreeSet<String>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,10 +87,31 @@ pub struct NewKey {
     pub rate: Option<(u32, u32)>,
 }
 
+/// Why a file cannot be used.
+#[derive(Debug)]
+pub struct Invalid {
+    pub problem: Problem,
+    /// Whether the entry of a key that can create something was deleted by hand.
+    pub is_deletion: bool,
+}
+
 pub fn load(path: &Path) -> Result<Keyring, Problem> {
+    reload(path, None).map_err(|invalid| invalid.problem)
+}
+
+/// Like [`load`]. The file's previous keyring stands in for a header without the list.
+pub fn reload(path: &Path, before: Option<&Keyring>) -> Result<Keyring, Invalid> {
     let wrong = |what: String| Problem::new(path.display().to_string(), what);
-    let text = read(path).map_err(wrong)?.ok_or_else(|| wrong("no such file".to_owned()))?;
-    keyring(&parse(path, &text)?).map_err(wrong)
+    let invalid = |problem| Invalid { problem, is_deletion: false };
+    let kept = open(path).map_err(invalid)?;
+    let keyring = keyring(&kept).map_err(|what| invalid(wrong(what)))?;
+    let names: BTreeSet<_> = kept.keys.into_iter().map(|key| key.name).collect();
+    let issuers = kept.issuers.unwrap_or_else(|| before.into_iter().flat_map(issuers_of).collect());
+    let Some(name) = issuers.difference(&names).next() else { return Ok(keyring) };
+    let problem = wrong(format!(
+        "key `{name}` was deleted by hand, which ends nothing that it has created; run `paycore keys new --file` with its name, tenant and scope, and then `paycore keys revoke {name} --file`"
+    ));
+    Err(Invalid { problem, is_deletion: true })
 }
 
 /// Generates a key and adds its entry to the file. Creates the file if necessary.
@@ -97,7 +126,13 @@ pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
         Some(text) => parse(path, &text).map_err(|wrong| Failure::of_problems(&[wrong]))?,
         None => {
             let mac_key = MacKey::random().map_err(no_randomness)?.reveal();
-            Kept { mac_key, also_accept: Vec::new(), tenants: Vec::new(), keys: Vec::new() }
+            Kept {
+                mac_key,
+                also_accept: Vec::new(),
+                tenants: Vec::new(),
+                keys: Vec::new(),
+                issuers: None,
+            }
         }
     };
     let key = ApiKey::random().map_err(no_randomness)?;
@@ -113,9 +148,42 @@ pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
         mac: key.mac(secrets.current()).text(),
         expires: new.expires.map(|at| at.to_string()),
     });
-    keyring(&kept).map_err(Failure::usage)?;
     write(path, &kept)?;
     Ok(key)
+}
+
+/// Whether the file has an entry for a key, which may otherwise be only in its header.
+///
+/// # Errors
+/// When the file cannot be read, or does not know the key.
+pub fn has_entry(path: &Path, name: &str) -> Result<bool, Failure> {
+    let kept = open(path).map_err(|wrong| Failure::of_problems(&[wrong]))?;
+    let has_entry = kept.keys.iter().any(|key| key.name == name);
+    if has_entry || kept.issuers.is_some_and(|it| it.contains(name)) {
+        return Ok(has_entry);
+    }
+    Err(Failure::usage(format!("{} has no key `{name}`", path.display())))
+}
+
+/// Removes a revoked key from the file.
+///
+/// # Errors
+/// When the file cannot be read or replaced.
+pub fn remove(path: &Path, name: &str) -> Result<(), Failure> {
+    let _lock = replace_file::lock(path)?;
+    let mut kept = open(path).map_err(|wrong| Failure::of_problems(&[wrong]))?;
+    kept.keys.retain(|key| key.name != name);
+    kept.issuers.get_or_insert_default().remove(name);
+    write(path, &kept)
+}
+
+fn open(path: &Path) -> Result<Kept, Problem> {
+    let wrong = |what: String| Problem::new(path.display().to_string(), what);
+    parse(path, &read(path).map_err(wrong)?.ok_or_else(|| wrong("no such file".to_owned()))?)
+}
+
+fn issuers_of(keyring: &Keyring) -> impl Iterator<Item = String> {
+    keyring.entries().filter(|key| key.scopes.allow(Scope::Tenant)).map(|key| key.name.clone())
 }
 
 /// The file's text; `None` when there is no such file.
@@ -130,7 +198,9 @@ fn read(path: &Path) -> Result<Option<String>, String> {
 fn parse(path: &Path, text: &str) -> Result<Kept, Problem> {
     crate::config::check_toml(path, text)?;
     // Report only the message and position. An excerpt of the file could reveal a secret.
-    toml::from_str(text).map_err(|why| Problem::in_toml(path, text, &why))
+    let kept = toml::from_str(text).map_err(|why| Problem::in_toml(path, text, &why))?;
+    let names = text.lines().find_map(|line| line.strip_prefix(ISSUERS));
+    Ok(Kept { issuers: names.map(|it| it.split_whitespace().map(str::to_owned).collect()), ..kept })
 }
 
 fn keyring(kept: &Kept) -> Result<Keyring, String> {
@@ -169,10 +239,13 @@ fn read_secrets(kept: &Kept) -> Result<Secrets, String> {
 }
 
 fn write(path: &Path, kept: &Kept) -> Result<(), Failure> {
+    let mut issuers = kept.issuers.clone().unwrap_or_default();
+    issuers.extend(issuers_of(&keyring(kept).map_err(Failure::usage)?));
+    let issuers = Vec::from_iter(issuers).join(" ");
     let text = toml::to_string(kept)
         .map_err(|why| Failure::internal(format!("cannot encode the keys as TOML: {why}")))?;
     let header = "# Made by `paycore keys new`. A gateway notices a change within seconds.";
-    replace_file::write(path, &format!("{header}\n{text}"))
+    replace_file::write(path, &format!("{header}\n{ISSUERS} {issuers}\n{text}"))
 }
 
 #[cfg(test)]
@@ -203,6 +276,25 @@ mod tests {
         assert!(text.contains("requests_per_second = 10") && text.contains("2027-01-01T00:00:00Z"));
         let mode = fs::metadata(&path).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
+    }
+
+    #[test]
+    fn an_entry_that_is_deleted_by_hand_is_missed() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("keys.toml");
+        add(&path, new("clerk", 7, Scope::Read)).unwrap();
+        add(&path, new("shop", 7, Scope::Tenant)).unwrap();
+        let (before, text) = (load(&path).unwrap(), fs::read_to_string(&path).unwrap());
+        let edited = text.rsplit_once("[[keys]]").unwrap().0;
+
+        fs::write(&path, edited.replace(ISSUERS, "#")).unwrap();
+        assert!(reload(&path, Some(&before)).unwrap_err().is_deletion, "a file without the list");
+        fs::write(&path, edited).unwrap();
+        add(&path, new("other", 7, Scope::Tenant)).unwrap();
+        assert!(load(&path).unwrap_err().to_string().contains("`shop` was deleted by hand"));
+        assert!(!has_entry(&path, "shop").unwrap());
+        remove(&path, "shop").unwrap();
+        assert_eq!(reload(&path, Some(&before)).unwrap().len(), 2);
     }
 
     #[test]

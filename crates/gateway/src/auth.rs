@@ -91,8 +91,7 @@ impl Access {
     /// - [`Refusal::PermissionDenied`] for a restricted credential, or if a key without the admin
     ///   scope names another tenant.
     /// - [`Refusal::InvalidField`] if the tenant header is not a tenant id.
-    /// - [`Refusal::DirectoryUnread`] for an unknown key, if the directory has not been read yet.
-    /// - [`Refusal::RevocationsUnread`] for any key but those of the key file, if the gateway is cut off from the directory.
+    /// - [`Refusal::DirectoryUnread`] or [`Refusal::RevocationsUnread`] if the key may be revoked without the gateway's knowledge.
     /// - [`Refusal::KeyFileBroken`] for a key of the key file, if that cannot be read.
     pub fn grant(
         &self,
@@ -158,15 +157,15 @@ impl Access {
     ) -> Result<Grant, Refusal> {
         // Read the directory first, so that the keyring is at least as new.
         let (is_unsure, directory) = (self.misses_revocations.get(), self.known());
-        let keyring = keys.now();
-        let mac = mac(&keyring);
-        if is_unsure && keyring.find(&mac).is_none_or(|key| !keys.is_in_file(&key.name)) {
+        if directory.is_none() {
+            return Err(Refusal::DirectoryUnread);
+        }
+        if is_unsure {
             return Err(Refusal::RevocationsUnread);
         }
-        let unknown = match directory {
-            Some(_) => Refusal::Unauthenticated(CredentialFault::Unknown),
-            None => Refusal::DirectoryUnread,
-        };
+        let keyring = keys.now();
+        let mac = mac(&keyring);
+        let unknown = Refusal::Unauthenticated(CredentialFault::Unknown);
         let key: &KeyEntry = keyring.find(&mac).ok_or(unknown)?;
         if keyring.is_file_broken() && keys.is_in_file(&key.name) {
             return Err(Refusal::KeyFileBroken);
@@ -218,12 +217,13 @@ fn read_tenant(header: &[u8]) -> Result<TenantId, Refusal> {
 impl Grant {
     /// The call's tenant, with its aliases.
     pub fn context(&self) -> TenantContext<'_> {
-        let context = match &self.directory {
+        let mut context = match &self.directory {
             Some(directory) => {
                 TenantContext::new(self.tenant, directory).noting(self.moved_aliases.as_deref())
             }
             None => TenantContext::before_directory(self.tenant),
         };
+        context.is_restricted = self.restriction.is_some();
         if self.signature.is_some() { context.signed() } else { context }
     }
 

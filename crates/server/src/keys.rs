@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use app::exit::Failure;
-use app::key_file::load;
+use app::key_file::{Invalid, load, reload};
 use app::stamp::Stamp;
 
 /// The polling interval, which bounds how long a removed key stays valid.
@@ -41,10 +41,11 @@ async fn look(path: PathBuf, mut seen: Option<Stamp>, keyring: watch::Sender<Arc
             () = keyring.closed() => return,
         }
         let (file, is_broken) = (path.clone(), broken_since.is_some());
+        let before = Arc::clone(&keyring.borrow());
         // The disk may be slow, and this thread may also serve calls.
         let looked = tokio::task::spawn_blocking(move || {
             let stamp = Stamp::of(&file);
-            (stamp, (stamp != seen || is_broken).then(|| load(&file)))
+            (stamp, (stamp != seen || is_broken).then(|| reload(&file, Some(&before))))
         });
         let Ok((stamp, read)) = looked.await else { continue };
         let has_changed = std::mem::replace(&mut seen, stamp) != stamp;
@@ -55,13 +56,13 @@ async fn look(path: PathBuf, mut seen: Option<Stamp>, keyring: watch::Sender<Arc
                 keyring.send_modify(|now| *now = Arc::new(new.after(now)));
                 broken_since = None;
             }
-            Some(Err(wrong)) => {
+            Some(Err(Invalid { problem: wrong, is_deletion })) => {
                 let is_overdue =
                     broken_since.get_or_insert_with(Instant::now).elapsed() >= BROKEN_MAX;
-                if is_overdue && !keyring.borrow().is_file_broken() {
+                if (is_overdue || is_deletion) && !keyring.borrow().is_file_broken() {
                     tracing::error!(%wrong, "the key file cannot be used; refusing its keys");
                     keyring.send_modify(|now| *now = Arc::new(now.with_broken_file()));
-                } else if has_changed {
+                } else if has_changed && !keyring.borrow().is_file_broken() {
                     tracing::error!(%wrong, "the key file cannot be used; its keys work for at most a minute");
                 }
             }

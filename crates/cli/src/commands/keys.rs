@@ -14,7 +14,7 @@ use wire::proto::v1;
 use super::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
-use app::key_file::{NewKey, add};
+use app::key_file::{self, NewKey, add};
 use app::options::KeyArg;
 use app::output::{Paint, Show};
 
@@ -39,20 +39,25 @@ enum Command {
     List(list::Args),
     /// Revoke an API key
     ///
-    /// Gateways reject the key within 2 seconds, or within a minute if they are cut off. A key of their key file is
-    /// revoked too, and the command then fails with the request to delete its entry.
+    /// Gateways refuse the key within 2 seconds, or within a minute if they are cut off. It may be a key of their key file.
     #[command(after_help = "Example:\n  paycore keys revoke shop --credentials keep")]
-    Revoke {
-        /// Name of the key
-        #[arg(value_name = "NAME")]
-        name: String,
-        /// Keep sessions, merchant keys and webhooks, for a rotation. Or end all of the key's tenant, because the key has leaked;
-        /// for an admin key, those of every tenant and the API keys since its first. Required if the key could create some
-        #[arg(long, value_name = "ACTION", value_parser = ["keep", "end"])]
-        credentials: Option<String>,
-        #[command(flatten)]
-        key: KeyArg,
-    },
+    Revoke(Revoke),
+}
+
+#[derive(Debug, clap::Args)]
+struct Revoke {
+    /// Name of the key
+    #[arg(value_name = "NAME")]
+    name: String,
+    /// Keep sessions, merchant keys and webhooks, for a rotation. Or end all of the key's tenant, because the key has leaked;
+    /// for an admin key, those of every tenant and the API keys since its first. Required if the key could create some
+    #[arg(long, value_name = "ACTION", value_parser = ["keep", "end"])]
+    credentials: Option<String>,
+    /// Also remove the key from this key file
+    #[arg(long, value_name = "FILE", requires = "credentials")]
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    key: KeyArg,
 }
 
 #[derive(Debug, clap::Args)]
@@ -82,16 +87,32 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::New(args) => new(args, invocation),
         Command::List(args) => list::run(args, invocation),
-        Command::Revoke { name, credentials, key } => {
-            let (name, credentials) = (name.clone(), keep_or_end(credentials.as_deref()).into());
-            let ask = |client: Client, idempotency_key| async move {
-                client
-                    .revoke_api_key(v1::RevokeApiKeyRequest { idempotency_key, name, credentials })
-                    .await
-            };
-            CliContext::new(invocation)?.change(key, ask)
-        }
+        Command::Revoke(args) => revoke(args, invocation),
     }
+}
+
+fn revoke(args: &Revoke, invocation: &Invocation) -> Result<(), Failure> {
+    let action = keep_or_end(args.credentials.as_deref());
+    let ask = |client: Client, idempotency_key| async move {
+        let (name, credentials) = (args.name.clone(), action.into());
+        client.revoke_api_key(v1::RevokeApiKeyRequest { idempotency_key, name, credentials }).await
+    };
+    let revoke = || CliContext::new(invocation)?.change(&args.key, ask);
+    let Some(file) = &args.file else { return revoke() };
+    let is_rotation = action == v1::CredentialAction::Keep;
+    // Gateways refuse the keys of a file that lacks an entry, so the cluster cannot be asked.
+    if key_file::has_entry(file, &args.name)? || !is_rotation {
+        // The gateway does not have the key, or its level cannot revoke one of the file.
+        let needs_only_the_file = |why: &Failure| {
+            is_rotation && matches!(why.code(), Some("RECORD_NOT_FOUND" | "INVALID_FIELD"))
+        };
+        revoke().or_else(|why| if needs_only_the_file(&why) { Ok(()) } else { Err(why) })?;
+    }
+    key_file::remove(file, &args.name)?;
+    invocation
+        .screen
+        .say(format_args!("removed from {}: copy it to every gateway", file.display()));
+    super::init::refresh_copies(file, &invocation.screen)
 }
 
 pub(super) fn keep_or_end(flag: Option<&str>) -> v1::CredentialAction {

@@ -159,6 +159,13 @@ fn the_keys_of_a_broken_file_get_a_retryable_error() {
 }
 
 #[test]
+fn a_key_of_the_file_waits_for_the_directory_that_may_have_revoked_it() {
+    let (access, _source, keys) = ring();
+    let access = Access { is_directory_read: Cached::new(watch::channel(false).1), ..access };
+    assert_eq!(code(access.grant(Some(&bearer(&keys["boss"])), None)), "NO_LEADER");
+}
+
+#[test]
 fn all_keys_of_a_tenant_share_its_rate() {
     let (access, _source, keys) = ring();
     let grant = |name: &str| access.grant(Some(&bearer(&keys[name])), None).unwrap();

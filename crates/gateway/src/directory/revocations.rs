@@ -6,7 +6,9 @@
 //! | --- | --- |
 //! | One comes from a current replica | The copy is current |
 //! | None does, although at least half of the nodes answer | The directory has no leader, and so revokes nothing |
-//! | Fewer answer, or none of them can tell | The others may be revoking keys. After [`UNSURE_MAX`], the directory's keys are refused |
+//! | Fewer answer, or none of them can tell | The others may be revoking keys. After [`UNSURE_MAX`], all API keys are refused |
+//!
+//! Half of the nodes behind a partition look like the second case. So the other side reports no revocation as done.
 
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
@@ -14,10 +16,12 @@ use std::time::Duration;
 use futures::StreamExt;
 use ledger::Directory;
 use runtime::{Instant, sleep};
+use tonic::Status;
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{DirectoryQuestion, ReadReply};
+use wire::{Failure, status};
 
 use super::{Follower, SharedDirectory};
 use crate::reads::Hearsay;
@@ -36,7 +40,7 @@ impl SharedDirectory {
         let mut confirmed = self.confirmed.lock().unwrap_or_else(PoisonError::into_inner);
         *confirmed = (*confirmed).max(Some(at));
         if self.is_unsure.send_if_modified(std::mem::take) {
-            tracing::info!("revocations arrive again: serving the directory's API keys");
+            tracing::info!("revocations arrive again: serving API keys");
         }
     }
 
@@ -45,7 +49,7 @@ impl SharedDirectory {
         let confirmed = self.confirmed.lock().unwrap_or_else(PoisonError::into_inner);
         let age = Instant::now().saturating_duration_since(confirmed.unwrap_or(began));
         if age >= UNSURE_MAX && self.is_unsure.send_if_modified(|it| !std::mem::replace(it, true)) {
-            tracing::error!("cut off from the directory for a minute: refusing its API keys");
+            tracing::error!("cut off from the directory for a minute: refusing API keys");
         }
         age
     }
@@ -62,6 +66,24 @@ impl Follower {
                 self.shared.confirm(asked);
             }
         }
+    }
+
+    /// Fails unless more than half of the nodes hear the directory's leader. A gateway that reaches only the others then refuses all keys.
+    pub(super) async fn check_reach(&self, meta: u16) -> Result<(), Status> {
+        let mut answers = self.reads.ask_all(meta, &changes_after(u64::MAX));
+        let (nodes, mut in_touch) = (answers.len(), 0_usize);
+        while let Some((_, hearsay)) = answers.next().await {
+            if matches!(hearsay, Hearsay::Current(_) | Hearsay::Refused) {
+                in_touch = in_touch.saturating_add(1);
+            }
+            if in_touch > nodes / 2 {
+                return Ok(());
+            }
+        }
+        let cause = format!(
+            "the key is revoked, but only {in_touch} of {nodes} nodes are in touch, so a gateway behind the others may accept it; stop such gateways, or repeat this when the nodes are back"
+        );
+        Err(status::failure_because(Failure::OutcomeUnknown, &cause))
     }
 
     /// Takes in what the nodes know, and returns whether the copy then has every revocation.

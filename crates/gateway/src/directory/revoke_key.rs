@@ -37,7 +37,7 @@ impl DirectoryApi {
         } else {
             let revoked = api.change_directory(Ok(intent), caller(grant, call)).await;
             if !revoked.as_ref().is_err_and(|why| why.code() != Code::NotFound) {
-                let remedy = "it stays valid until you delete its entry there, on every gateway";
+                let remedy = "below level 6, it stays valid until `paycore keys revoke --credentials keep --file` has removed it there, on every gateway";
                 self.check_key_name("name", &asked.name, remedy)?;
             }
             revoked?
@@ -45,11 +45,7 @@ impl DirectoryApi {
         if is_leaked {
             self.await_cut_off(posted.replayed, deadline).await?;
         }
-        // A gateway that starts without the directory goes by its file alone, so the caller is not done yet.
-        let remedy = "it is revoked, but would work again while the directory is down, so delete its entry on every gateway";
-        if in_file.is_some() {
-            self.check_key_name("name", &asked.name, remedy)?;
-        }
+        api.follower.check_reach(api.router.shards().meta()).await?;
         Ok(posted)
     }
 

@@ -277,7 +277,15 @@ fn a_name_in_the_key_file_cannot_be_created_and_its_key_can_be_revoked() {
     let in_file = guarded.done(&format!("{new} both --file keys.toml"), root);
     until("the file is read", || (guarded.run("keys list", &in_file).0 == 0).then_some(()));
     guarded.done("keys new --tenant 7 --scope tenant --name planted", &in_file);
-    refused("keys revoke both --credentials end");
+    let path = guarded.cluster.home.path().join("keys.toml");
+    let whole = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(&path, whole.rsplit_once("[[keys]]").unwrap().0).unwrap();
+    let is_refused =
+        || guarded.run("keys list --timeout 1s", root).2.contains("was deleted from it");
+    until("a deletion by hand is refused", || is_refused().then_some(()));
+    std::fs::write(&path, whole).unwrap();
+    guarded.done("keys revoke both --credentials end --file keys.toml", root);
+    assert!(!guarded.done("keys list --file keys.toml", root).contains("both"));
     assert_eq!(guarded.run("keys list", &in_file).0, 77);
     assert_eq!(
         guarded.done("keys list", root),

@@ -13,12 +13,14 @@ pub struct TenantContext<'a> {
     moved: Option<&'a MovedAliases>,
     is_directory_read: bool,
     is_signed: bool,
+    /// Whether the caller is outside the tenant, and so must not read its metadata.
+    pub is_restricted: bool,
 }
 
 impl From<TenantId> for TenantContext<'_> {
     /// A tenant without aliases.
     fn from(tenant: TenantId) -> Self {
-        Self { tenant, directory: None, moved: None, is_directory_read: true, is_signed: false }
+        Self { is_directory_read: true, ..Self::before_directory(tenant) }
     }
 }
 
@@ -26,18 +28,23 @@ impl<'a> TenantContext<'a> {
     #[must_use]
     pub const fn new(tenant: TenantId, directory: &'a Directory) -> Self {
         Self {
-            tenant,
             directory: Some(directory),
-            moved: None,
             is_directory_read: true,
-            is_signed: false,
+            ..Self::before_directory(tenant)
         }
     }
 
     /// A tenant at a gateway that has not read the directory yet, and so cannot tell whether an alias exists.
     #[must_use]
     pub const fn before_directory(tenant: TenantId) -> Self {
-        Self { tenant, directory: None, moved: None, is_directory_read: false, is_signed: false }
+        Self {
+            tenant,
+            directory: None,
+            moved: None,
+            is_directory_read: false,
+            is_signed: false,
+            is_restricted: false,
+        }
     }
 
     /// The same context, which notes each moved alias that it resolves.

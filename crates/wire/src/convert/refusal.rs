@@ -83,7 +83,7 @@ pub enum Refusal {
     RevocationsUnread,
     /// Transient too, with the same code.
     #[error(
-        "the gateway's key file has been invalid for a minute, so it cannot tell whether the API key was deleted there; correct the file as the gateway's log says, and try again"
+        "the gateway's key file is invalid, or a key was deleted from it without being revoked; correct the file as `paycore keys list --file` says, and try again"
     )]
     KeyFileBroken,
     /// A client gives this one in a gateway's place. It says what each gateway lacks.

@@ -10,9 +10,7 @@ use futures::future::{BoxFuture, ready};
 use ledger::directory::{ApiKeyRecord, Name, Record};
 use ledger::{Shards, TenantId};
 use tokio::sync::watch;
-use tonic::Status;
 use wire::proto::cluster::{DirectoryPage, Leader, ReadRequest};
-use wire::{Failure, status};
 
 use super::*;
 use crate::{Api, Dial, GatewayConfig, Options, Setup, Topology, Vitals, Wire};
@@ -109,7 +107,7 @@ impl Scene {
         scene
     }
 
-    /// What the directory's key gets after some seconds with these nodes. The file's key must always pass.
+    /// What the directory's key gets after some seconds with these nodes. The file's key is never revoked.
     async fn after(&self, seconds: u64, nodes: [Node; 5]) -> &'static str {
         *self.nodes.nodes.lock().unwrap() = nodes;
         sleep(Duration::from_secs(seconds)).await;
@@ -118,7 +116,7 @@ impl Scene {
             let grant = self.api.access.grant(Some(bearer.as_bytes()), None);
             grant.map_or_else(|refusal| refusal.code(), |_| "granted")
         });
-        assert_eq!(root, "granted");
+        assert_eq!(root, if shop == "NO_LEADER" { shop } else { "granted" });
         assert_eq!(self.vitals.standing().misses_revocations, shop == "NO_LEADER");
         shop
     }
@@ -134,7 +132,7 @@ async fn one_node_is_enough_to_learn_of_a_revocation_and_an_old_replica_does_not
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_gateway_that_is_cut_off_refuses_the_directorys_keys_after_a_minute() {
+async fn a_gateway_that_is_cut_off_refuses_every_key_after_a_minute() {
     let scene = Scene::start().await;
     for nodes in [[Away; 5], [Behind, Behind, Away, Away, Away], [Old, Old, Old, Away, Away]] {
         assert_eq!(scene.after(57, nodes).await, "granted", "{nodes:?}");
@@ -148,5 +146,17 @@ async fn a_directory_without_a_leader_stops_no_key() {
     let scene = Scene::start().await;
     for nodes in [[Behind; 5], [Behind, Old, Old, Away, Away]] {
         assert_eq!(scene.after(200, nodes).await, "granted", "{nodes:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_revocation_is_confirmed_only_if_no_half_of_the_nodes_can_miss_it() {
+    let scene = Scene::start().await;
+    for (nodes, is_confirmed) in [
+        ([Current, Current, Old, Behind, Away], true),
+        ([Current, Current, Behind, Away, Away], false),
+    ] {
+        *scene.nodes.nodes.lock().unwrap() = nodes;
+        assert_eq!(scene.api.follower.check_reach(1).await.is_ok(), is_confirmed, "{nodes:?}");
     }
 }
