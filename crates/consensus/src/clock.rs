@@ -24,6 +24,7 @@
 mod test_clock;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Instant;
 
@@ -428,12 +429,14 @@ pub struct ClusterClock {
     clock: RwLock<Clock>,
     /// Replaces the time of `clock`, which then only decides whether this node may lead.
     test_clock: Option<Mutex<TestClock>>,
+    /// The latest log time that a reader has waited for.
+    wanted_ms: AtomicU64,
 }
 
 impl ClusterClock {
     #[must_use]
     pub fn new(source: Arc<dyn TimeSource>, clock: Clock) -> Self {
-        Self { source, clock: RwLock::new(clock), test_clock: None }
+        Self { source, clock: RwLock::new(clock), test_clock: None, wanted_ms: AtomicU64::new(0) }
     }
 
     /// Adds a test clock that starts at `start`, if that is given.
@@ -517,10 +520,18 @@ impl ClusterClock {
     /// Whether the leader of a group with this log time should propose an empty batch to bring it up to the clock.
     #[must_use]
     pub fn needs_stamp(&self, log_time: Time) -> bool {
+        if log_time.0 < self.wanted_ms.load(Ordering::Relaxed) {
+            return log_time < self.now();
+        }
         match self.test_clock() {
             Some(test_clock) => test_clock.needs_stamp(log_time, self.source.read()),
             None => self.read().needs_stamp(log_time),
         }
+    }
+
+    /// Has this node's idle leaders bring their log times up to `time`, as far as the clock has come.
+    pub fn ask_for_stamp(&self, time: Time) {
+        self.wanted_ms.fetch_max(time.min(self.now()).0, Ordering::Relaxed);
     }
 
     /// Sets the newest log time on this node's disk, and whether that disk was just restored from a

@@ -24,6 +24,7 @@ mod renumbering;
 mod repayments;
 mod replicas;
 mod scores;
+mod settled;
 mod splits;
 mod statements;
 mod transfers;
@@ -160,8 +161,12 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Account, Status> {
         let id = convert::named_account("name", &asked.name, context).map_err(refused)?;
-        self.shown_account(context.tenant, id, ReadOptions { stale_ok: asked.stale_ok, deadline })
-            .await
+        let options = ReadOptions { stale_ok: asked.stale_ok, deadline };
+        let mut account = self.shown_account(context.tenant, id, options).await?;
+        if context.is_restricted {
+            account.metadata.clear();
+        }
+        Ok(account)
     }
 
     async fn shown_account(
@@ -498,7 +503,8 @@ impl Reads {
                 let show = |(place, event): &(EventPlace, Event)| {
                     let id = EventId { shard, place: *place, at: event.at };
                     let date = days.next().and_then(convert::get_day);
-                    annotations.event((id, event), (account, currency), date)
+                    let shown = annotations.event((id, event), (account, currency), date);
+                    if context.is_restricted { convert::for_account_holder(shown) } else { shown }
                 };
                 let events: Vec<_> = events.iter().map(show).collect();
                 let limit = usize::try_from(limit).unwrap_or(usize::MAX);
@@ -601,7 +607,7 @@ impl Reads {
     ) -> Result<ClockAnswer, Status> {
         let link = self.group_link(group);
         let advance_to_ms = advance_to.map_or(0, |time| time.0);
-        let question = Question::Clock(ClockQuestion { advance_to_ms });
+        let question = Question::Clock(ClockQuestion { advance_to_ms, stamp_ms: 0 });
         let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
         let Some(Answer::Clock(clock)) = reply.answer else { return read(None) };
         Ok(clock)

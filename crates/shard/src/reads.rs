@@ -163,6 +163,7 @@ fn clock(replica: &Replica, question: ClockQuestion) -> Result<ReplyAnswer, Fail
     if target > Time(0) {
         clock.advance_to(target);
     }
+    clock.ask_for_stamp(Time(question.stamp_ms));
     let (now_ms, is_test_clock) = (clock.now().0, clock.is_test_clock());
     Ok(ReplyAnswer::Clock(replica.with_ledger(|ledger| {
         let groups = || ledger.books().shards.groups();

@@ -72,7 +72,7 @@ mod wallets;
 mod write_down;
 
 pub use annotated::Annotations;
-pub use annotation::{Metadata, annotation_fields, read_annotation};
+pub use annotation::{Metadata, annotation_fields, for_account_holder, read_annotation};
 pub(crate) use answers::failed;
 pub use answers::{Made, outcome, posted, timestamp};
 pub use audit::audit;

@@ -47,6 +47,7 @@ impl Reads {
             Ok(slices.pop_if(|_| forms.len() == 1).unwrap_or_else(|| window.union(slices)))
         };
         let pager = Pager::new(query, groups, &list).map_err(refused)?;
+        let pager = self.settle(pager, deadline).await?;
         if matches!(list, List::Events(_)) {
             self.check_cursor(&list, &pager.read_up_to(), deadline).await?;
         }
@@ -63,6 +64,7 @@ impl Reads {
     ) -> Result<Page<R::Row>, Status> {
         let (list, query) = request.read(context).map_err(refused)?;
         let pager = Pager::new(query, 0..self.router.shards().count(), &list).map_err(refused)?;
+        let pager = self.settle(pager, deadline).await?;
         let list = list.at(now);
         let fetch = |shard, window| self.encoded_slice(shard, &list, window, deadline);
         pager.read_candidates(fetch, |rows| ready(decode(rows))).await

@@ -49,6 +49,17 @@ impl Fetched {
     }
 }
 
+/// A line's metadata is the tenant's, or another merchant's.
+fn seen_in(
+    context: TenantContext<'_>,
+    mut page: v1::ListPostingsResponse,
+) -> v1::ListPostingsResponse {
+    if context.is_restricted {
+        page.postings.iter_mut().for_each(|line| line.metadata.clear());
+    }
+    page
+}
+
 /// The next part of an account's statement.
 struct Query {
     tenant: TenantId,
@@ -86,7 +97,7 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::ListPostingsResponse, Status> {
         let query = Query::read(context, asked, deadline).map_err(refused)?;
-        self.fetch_postings(&query).await?.show()
+        self.fetch_postings(&query).await?.show().map(|page| seen_in(context, page))
     }
 
     pub(crate) async fn statement(
@@ -97,7 +108,8 @@ impl Reads {
     ) -> Result<v1::ListPostingsResponse, Status> {
         let query = Query::read(context, asked, deadline).map_err(refused)?;
         let fetched = self.fetch_postings(&query).await?;
-        self.show_in_full(query.tenant, fetched, query.wanted, query.options).await
+        let page = self.show_in_full(query.tenant, fetched, query.wanted, query.options).await?;
+        Ok(seen_in(context, page))
     }
 
     /// Shows a page with its kinds of repayments, and the names of its orders.

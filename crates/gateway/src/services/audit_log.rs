@@ -120,6 +120,7 @@ impl AuditLog for Api {
         let subject = &account.map_or_else(|_| subject.to_owned(), |it| it.to_string());
         let identity = ("audit", asked.action, tenant, subject, actor);
         let pager = Pager::new(asked.query.as_ref(), self.all_groups(), &identity);
+        let pager = self.reads.settle(pager.map_err(refused)?, deadline).await?;
         let is_filtered = tenant.is_some() || !subject.is_empty() || !actor.is_empty();
         let fetch = |shard, window: Window| async move {
             let limit = if is_filtered { FILTERED_RECORDS } else { window.limit };
@@ -132,7 +133,7 @@ impl AuditLog for Api {
                 is_wanted.then(|| audit_log::record(shard, place, record))
             }))
         };
-        let page = pager.map_err(refused)?.read(fetch).await?;
+        let page = pager.read(fetch).await?;
         let (records, next_page_token) = (page.rows, page.next_page_token);
         Ok(Response::new(v1::ListAuditRecordsResponse { records, next_page_token }))
     }

@@ -37,10 +37,7 @@ pub(super) async fn account(route: &'static Route, request: HttpRequest, body: P
     call.charge()?;
     let asked = v1::GetAccountRequest { name, stale_ok };
     let account = call.api.reads.account(call.grant.context(), &asked, call.deadline).await;
-    let mut account = account.map_err(|why| problem(route, why))?;
-    if !guard::sees_hidden_fields(&call.grant) {
-        account.metadata.clear();
-    }
+    let account = account.map_err(|why| problem(route, why))?;
     Ok(HttpResponse::Ok().json(Shown(&account)))
 }
 

@@ -9,4 +9,5 @@
 
 mod filters;
 mod paging;
+mod polling;
 mod writer;

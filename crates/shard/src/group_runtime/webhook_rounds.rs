@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use consensus::Replica;
 use ledger::{EventFilter, EventId, Order, Time};
 use products::endpoint::{Action, Body, DeliveryFailure, DeliveryResult, Lane, Task, Wanted};
+use wire::convert::for_account_holder;
 use wire::proto::v1::Event;
 
 use super::tenant_webhooks;
@@ -73,7 +74,10 @@ async fn account_events(
     let events = found.into_iter().map(|(place, event)| {
         let id = EventId { shard: replica.shard(), place, at: event.at };
         let date = dates.get(&place).copied();
-        (id, annotations.event((id, &event), (account, endpoint.currency), date))
+        (
+            id,
+            for_account_holder(annotations.event((id, &event), (account, endpoint.currency), date)),
+        )
     });
     Some(events.collect())
 }

@@ -25,6 +25,15 @@ pub fn annotation_fields(annotation: &Annotation) -> (String, Metadata) {
     (annotation.memo().to_owned(), annotation.metadata().clone().into_iter().collect())
 }
 
+/// An event as its account's holder may see it. Only a charge's and a refund's metadata is the merchant's: the rest is the tenant's.
+#[must_use]
+pub fn for_account_holder(mut event: v1::Event) -> v1::Event {
+    if !event.r#type.starts_with("paycore.charge.") {
+        event.metadata.clear();
+    }
+    event
+}
+
 impl Intent {
     /// Attaches the `memo` and `metadata` fields of a request, unless both are empty.
     #[inline]

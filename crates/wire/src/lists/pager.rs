@@ -84,6 +84,26 @@ impl Pager {
         Ok(Self { window, groups, positions, list })
     }
 
+    /// The groups, and the end of the time range, if the page begins or continues a range in which more rows can still appear.
+    #[must_use]
+    pub fn open_range(&self) -> Option<(Range<u16>, Option<Time>)> {
+        let Window { after, before, direction, .. } = self.window;
+        let until = (before != Sequence::MAX).then_some(before.at);
+        let has_newest_rows = direction == Direction::OldestFirst
+            || self.positions.iter().all(|position| *position == Some(before));
+        let can_miss_rows = until.is_some() || (after != Sequence::MIN && self.groups.len() > 1);
+        (has_newest_rows && can_miss_rows).then(|| (self.groups.clone(), until))
+    }
+
+    /// Leaves the rows after a time to a later request.
+    pub fn end_at(&mut self, last: Time) {
+        let end = Sequence::start_of(last.plus_ms(1)).clamp(self.window.after, self.window.before);
+        self.window.before = end;
+        if self.window.direction == Direction::NewestFirst {
+            self.positions.iter_mut().flatten().for_each(|position| *position = end.min(*position));
+        }
+    }
+
     /// Each group with the position up to which it has been read. Empty unless the list is read oldest first.
     #[must_use]
     pub fn read_up_to(&self) -> Vec<(u16, Sequence)> {

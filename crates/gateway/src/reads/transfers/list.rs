@@ -95,6 +95,7 @@ impl TransferReader<'_> {
         }
         let identity = ("transfers", self.tenant, filter.account, filter.state, filter.pair);
         let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
+        let pager = self.reads.settle(pager, self.deadline).await?;
         let fetch = |shard, window| async move {
             match filter.source() {
                 Source::Shard(index) => self.names(shard, index, window).await,

@@ -209,6 +209,7 @@ impl TransferReader<'_> {
         let (identity, account) = ((list.as_str(), self.tenant, state, pair), account.as_deref());
         let shards = 0..self.reads.router.shards().count();
         let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
+        let pager = self.reads.settle(pager, self.deadline).await?;
         let fetch = |shard, window| async move {
             match pair {
                 Some((key, value)) => self.names_with(key, value, shard, window).await,
