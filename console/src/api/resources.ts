@@ -42,7 +42,7 @@ export interface Faults { nodes: { node_id: number; condition: Condition }[]; ru
 export interface Freeze { authority: string; scope: string }
 export interface Account extends Annotated {
   state: string; posted: Money; held: Money; available: Money; create_time: string; freezes: Freeze[]; is_protected?: boolean;
-  overdraft_limit?: Money;
+  overdraft_limit?: Money; wire_reference?: string;
 }
 export interface Closure {
   state: string; unclaimed: Money; payout?: string; pending_payouts: number; erase_time?: string;

@@ -66,6 +66,7 @@ test('Wallet closing: a wallet that is closed without a card names its sweep, an
   await api(`${me}/handle:set`, { handle: 'lin.leaves' });
   await onPhone(await signedIn(me, '/me'), {}, async (phone) => {
     await phone.sees('Others can pay you at');
+    await phone.sees('Your reference for bank transfers: RF');
     await api(`${me}/closure:sweep`, { password: PASSWORD });
     await phone.goTo('/bills');
     await phone.sees('Wallet closed');

@@ -176,7 +176,7 @@ pub use wallets::{
 };
 pub use wire::convert::{
     CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,
-    RepaymentId, ServiceOrderId, UnclaimedId,
+    RepaymentId, ServiceOrderId, UnclaimedId, WireReference,
 };
 pub use wire::proto::v1::{AuditAction, AuditRecord, DaySeal};
 pub use wire::split::{ReturnedLeg, ReturnedSplit};

@@ -121,6 +121,13 @@ impl Position {
 }
 
 impl Account {
+    /// The reference that credits a bank transfer to it. Only wallets and overdraft accounts have one.
+    #[must_use]
+    pub fn wire_reference(&self) -> Option<crate::WireReference> {
+        crate::WireReference::is_given_to(self.kind)
+            .then(|| crate::WireReference::new(self.id, self.opened_at))
+    }
+
     pub(crate) fn read(account: &v1::Account) -> Option<Self> {
         let (posted, currency) = money(account.posted.as_ref())?;
         let id = account_id("name", &account.name).ok()?;

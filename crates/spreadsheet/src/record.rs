@@ -86,7 +86,8 @@ impl Record {
         self.cells.get(index).map_or("", String::as_str)
     }
 
-    pub(crate) fn is_number(&self, column: &ColumnName) -> bool {
+    /// Whether a workbook stores the cell as a number, which has no leading zeros.
+    pub fn is_number(&self, column: &ColumnName) -> bool {
         self.numbers.iter().any(|(index, _)| *index == column.index())
     }
 

@@ -69,6 +69,7 @@ mod treasury;
 mod unclaimed;
 mod value_dates;
 mod wallets;
+mod wire_reference;
 mod write_down;
 
 pub use annotated::Annotations;
@@ -82,6 +83,7 @@ pub use charges::{ChargeTariff, charge, charge_by_number, charge_id, new_charge}
 pub use clock::advance_target;
 pub use context::{TenantContext, read_alias};
 pub use products::customer::{CardId, Portion};
+pub use wire_reference::WireReference;
 
 pub use bookmarks::bookmark_id;
 pub use closures::{ClosureCall, ClosureRequest, closure};

@@ -32,6 +32,9 @@
   {#snippet end()}<Language />{/snippet}
   <div class="list"><Row icon="person" payee={session.account} note={idOf(session.account)} /></div>
   {#if payee.data?.handle && account.data && !isClosed}<p class="note center">{t('Others can pay you at', '他人可凭此向你转账：')} <b>{payee.data.handle}</b></p>{/if}
+  {#if account.data?.wire_reference && !isClosed}
+    <p class="note center">{t('Your reference for bank transfers:', '银行汇款时请填写附言：')} <b class="reference">{account.data.wire_reference}</b></p>
+  {/if}
   <h2 class="heading">{t('Security', '安全')}</h2>
   <div class="list">
     <Row icon="lock" title={t('Payment password', '支付密码')} note={lock ? t(`Locked until ${lock}`, `已锁定至 ${lock}`) : unset} href="/password" />
@@ -48,3 +51,7 @@
   <Download />
   <Form verb={t('Sign out', '退出登录')} look="" run={signOut} />
 </Screen>
+
+<style>
+  .reference { user-select: all; }
+</style>

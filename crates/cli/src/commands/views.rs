@@ -242,6 +242,8 @@ pub(super) struct AccountView {
     available: Amount,
     #[serde(skip_serializing_if = "Option::is_none")]
     overdraft_limit: Option<Amount>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    wire_reference: Option<String>,
     active_holds: u32,
     freezes: Vec<FreezeView>,
     version: u64,
@@ -287,6 +289,7 @@ impl AccountView {
             held: amount(account.held),
             available: amount(account.available),
             overdraft_limit: overdraft.map(|it| amount(it.limit)),
+            wire_reference: account.wire_reference().map(|it| it.to_string()),
             active_holds: account.active_holds,
             freezes: account.freezes.iter().map(FreezeView::new).collect(),
             version: account.version,
@@ -329,6 +332,7 @@ impl Show for AccountView {
             paint.warn(&format!("frozen     {} by {}", freeze.scope, freeze.authority))
         };
         lines.extend(self.freezes.iter().map(frozen));
+        lines.extend(self.wire_reference.as_ref().map(|it| format!("wires      quote {it}")));
         lines.push(format!("opened     {}", self.open_time));
         lines.push(format!(
             "version    {} at position {}, {}",

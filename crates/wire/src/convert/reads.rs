@@ -16,6 +16,7 @@ use super::names::{
 };
 use super::posting_kind::PostingKind;
 use super::refusal::Refusal;
+use super::wire_reference::WireReference;
 use crate::limits::{PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX};
 use crate::proto::v1;
 
@@ -164,7 +165,10 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
     let (listed, is_exact) = listed_kind(account.kind);
     let exact_kind = if is_exact { "" } else { account.kind.name() };
     let state = if account.closed { v1::AccountState::Closed } else { v1::AccountState::Open };
+    let reference = WireReference::is_given_to(account.kind)
+        .then(|| WireReference::new(account.id, account.opened_at).to_string());
     Ok(v1::Account {
+        wire_reference: reference.unwrap_or_default(),
         is_protected: account.protected,
         name: account_name(account.id),
         kind: listed.into(),
