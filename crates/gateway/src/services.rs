@@ -39,6 +39,7 @@ pub(crate) mod read_all;
 mod refunds;
 pub(crate) mod repayments;
 mod reports;
+mod risk;
 mod scores;
 pub(crate) mod second_steps;
 mod security;

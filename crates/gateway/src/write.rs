@@ -4,7 +4,7 @@
 //! | --- | --- | --- |
 //! | Resolve | Reads what a transaction or a reversal leaves out, and the payee of a hold or a claim | `transactions`, `payees` |
 //! | Guard | Looks for the key under the former accounts of a moved alias, and at other sources of funds | `moved_aliases`, `credit_sources`, `rival_keys` |
-//! | Judge | Asks the risk engine | `risk` |
+//! | Judge | Asks the risk engine, and names the reported payees of charges and offers | `risk`, `reported_payees` |
 //! | Attribute | Attaches the operator's audit record, a device's signature and the tags of metadata, and names a restricted credential | `operator_write`, `signed`, `pipeline` |
 //! | Submit | Masks card numbers, queues the request for its shard's leader, and waits for the reply | `card_numbers`, `router`, `call` |
 //! | Explain | Adds the reasons to a multi-leg transfer that was returned | `pipeline` |
@@ -32,6 +32,7 @@ mod operator_write;
 mod other_scope;
 mod payees;
 mod pipeline;
+mod reported_payees;
 mod retries;
 mod risk;
 mod rival_keys;

@@ -34,6 +34,7 @@ use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::onboarding_server::OnboardingServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
 use wire::proto::v1::reports_server::ReportsServer;
+use wire::proto::v1::risk_server::RiskServer;
 use wire::proto::v1::scores_server::ScoresServer;
 use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::service_orders_server::ServiceOrdersServer;
@@ -75,6 +76,7 @@ pub(crate) fn all(
         .add_service(HouseholdsServer::from_arc(api()))
         .add_service(CardsServer::from_arc(api()))
         .add_service(SecurityServer::from_arc(api()))
+        .add_service(RiskServer::from_arc(api()))
         .add_service(ClosuresServer::from_arc(api()))
         .add_service(ServiceOrdersServer::from_arc(api()))
         .add_service(ScoresServer::from_arc(api()))

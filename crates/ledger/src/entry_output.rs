@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::accounts::protection::DecodedRecord;
 use crate::model::event::Numbering;
 use crate::model::id::{AccountId, OrderId, TenantId};
-use crate::model::key::ScopedKey;
+use crate::model::key::{Key, ScopedKey};
 use crate::model::peer_set::PeerSet;
 use crate::privacy::Author;
 use crate::protocol::batch::Signed;
@@ -43,6 +43,10 @@ pub(crate) struct EntryOutput {
     pub(crate) signer: Option<(Arc<[u8]>, DecodedRecord)>,
     /// While a request is executed: its [`crate::Attachments::owner`].
     pub(crate) owner: Option<u128>,
+    /// While a command runs: its request's idempotency key.
+    pub(crate) key: Option<Key>,
+    /// While a request is executed: its [`crate::Attachments::reported_payees`].
+    pub(crate) reported_payees: Option<Vec<(OrderId, AccountId)>>,
     /// Whether the meta group is owed an acknowledgement.
     pub(crate) owes_meta_ack: bool,
     /// Numbers the entry's events.

@@ -420,6 +420,8 @@ features! {
         SettledLists,
         /// A restore brings back the sessions, device keys and merchant keys that were revoked after its backup.
         RestoredAccess,
+        /// No rules screen a protected wallet's payments, and a payment cannot be reported as fraud.
+        RiskRules,
     }
 
     LEVEL_NEXT {

@@ -96,7 +96,9 @@ pub use accounts::funding::{Funding, collected_income, credit_net};
 pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use accounts::owner::OwnerRecord;
 pub use accounts::payment_meter::MeterReading;
-pub use accounts::protection::{Debit, DebitId, DecodedRecord, Guard};
+pub use accounts::protection::{
+    ApprovedDebit, Debit, DebitId, DecodedRecord, Guard, NoteStop, RefusedDebit,
+};
 pub use apply::joint_step::{GroupEntry, Participant};
 pub use audit::Violation;
 pub use cross_shard::channels::UNSETTLED_MAX;

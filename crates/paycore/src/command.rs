@@ -19,8 +19,8 @@ use cli::commands::{
     cluster, code, config, credential, credit, directory, envelope, event, export, feed,
     get_transfer, hold, household, import, init, keys, list, local, log, lookup, multi_transfer,
     named_context, offer, password, pay, payee, payroll, period, read_all, refund, repayment,
-    reverse, score, service, service_order, statement, tables, tenants, transaction, transfer,
-    treasury, trial_balance, unclaimed, wallet, webhook,
+    reverse, risk, score, service, service_order, statement, tables, tenants, transaction,
+    transfer, treasury, trial_balance, unclaimed, wallet, webhook,
 };
 
 /// The release, the feature levels that it supports, and whether it has the tests' hooks.
@@ -93,6 +93,7 @@ pub(crate) enum Command {
     Password(password::Args),
     Pay(pay::Args),
     Household(household::Args),
+    Risk(risk::Args),
     Payee(payee::Args),
     Payroll(payroll::Args),
     ReadAll(read_all::Args),
@@ -233,6 +234,7 @@ fn dispatch(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         Command::Score(args) => score::run(args, invocation),
         Command::Credential(args) => credential::run(args, invocation),
         Command::MerchantKey(args) => credential::run_merchant_key(args, invocation),
+        Command::Risk(args) => risk::run(args, invocation),
         Command::Household(args) => household::run(args, invocation),
         Command::Payee(args) => payee::run(args, invocation),
         Command::Session(args) => credential::run_session(args, invocation),

@@ -32,6 +32,7 @@ mod message;
 mod model;
 pub mod offer;
 pub mod repayment;
+pub mod risk;
 pub mod score;
 pub mod service;
 pub mod service_order;

@@ -61,7 +61,7 @@ pub use credit::{
     CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, has_application_policy,
 };
 pub use currencies::LIMIT_CURRENCIES;
-pub(crate) use currencies::has_limits;
+pub(crate) use currencies::{has_limits, in_cny};
 pub use score::{SCORE, ScoreTable, Uplift};
 
 pub const CARDS: &str = "cards";

@@ -86,6 +86,7 @@ mod request;
 mod resolved_aliases;
 mod restricted;
 mod retry;
+pub mod risk;
 pub mod scores;
 mod security;
 pub mod service_orders;

@@ -51,6 +51,9 @@ impl StatusClass {
     const PRECONDITION: Self = Self { grpc: "FAILED_PRECONDITION", http: 422, exit: 3 };
     const KEY_CONFLICT: Self = Self { grpc: "FAILED_PRECONDITION", http: 422, exit: 5 };
 
+    /// Callers get a failure in its place, which `catalogue.toml` lists.
+    const DEFERRAL: Self = Self { grpc: "", http: 0, exit: 0 };
+
     const fn entry(self, code: &'static str, action: &'static str) -> Entry {
         let (Self { grpc, http, exit }, kind) = (self, Kind::Rejection);
         Entry { code, kind, grpc, http, exit, retryable: false, retry_after_ms: None, action }
@@ -66,12 +69,21 @@ macro_rules! entries {
 const REJECTIONS: &[Entry] = ledger::with_rejections!(entries);
 const OTHERS: &[Entry] = include!(concat!(env!("OUT_DIR"), "/catalogue_table.rs"));
 
+/// How many of [`REJECTIONS`] are deferrals.
+const DEFERRALS: usize = 2;
+
 /// Every code: the rejections, then those of `catalogue.toml`.
 pub const CATALOGUE: &[Entry] = &{
-    let mut all = [StatusClass::INVALID.entry("", ""); REJECTIONS.len() + OTHERS.len()];
-    let (rejections, others) = all.split_at_mut(REJECTIONS.len());
-    rejections.copy_from_slice(REJECTIONS);
-    others.copy_from_slice(OTHERS);
+    let mut all = [StatusClass::INVALID.entry("", ""); REJECTIONS.len() - DEFERRALS + OTHERS.len()];
+    let (mut left, mut free) = (REJECTIONS, all.as_mut_slice());
+    while let [entry, rest @ ..] = left {
+        left = rest;
+        if entry.http != StatusClass::DEFERRAL.http {
+            let (place, later) = free.split_first_mut().expect("every rejection has a place");
+            (*place, free) = (*entry, later);
+        }
+    }
+    free.copy_from_slice(OTHERS);
     all
 };
 

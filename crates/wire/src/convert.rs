@@ -53,6 +53,7 @@ mod repayment_kinds;
 mod repayments;
 pub mod repeats;
 mod requests;
+pub mod risk;
 pub mod scores;
 mod security;
 mod service_orders;

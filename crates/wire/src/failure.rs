@@ -10,6 +10,7 @@
     reason = "every match that affects money must handle a new variant"
 )]
 
+use ledger::Deferral;
 use strum::{EnumIter, FromRepr, IntoStaticStr};
 
 use crate::catalogue;
@@ -82,10 +83,10 @@ pub enum Failure {
     #[error("the card's bank does not answer")]
     BankSilent = 13,
     /// Verify the payer, and resend the request with the proof.
-    #[error("the risk engine requires proof of the payer's identity")]
+    #[error("the risk check asks the payer to confirm the payment")]
     RiskChallenged = 14,
     /// Retry later, after the manual review.
-    #[error("the risk review is still pending")]
+    #[error("the risk check holds the payment back for now")]
     RiskHeld = 15,
     /// Retry later. The list would be incomplete.
     #[error("the data of feature level 1 is still being indexed")]
@@ -101,6 +102,15 @@ pub enum Failure {
         "a running gateway does not know the feature level; restart every gateway with the new release"
     )]
     GatewayTooOld = 19,
+}
+
+impl From<Deferral> for Failure {
+    fn from(deferral: Deferral) -> Self {
+        match deferral {
+            Deferral::Challenge => Self::RiskChallenged,
+            Deferral::Review => Self::RiskHeld,
+        }
+    }
 }
 
 impl Failure {

@@ -184,6 +184,11 @@ impl Words {
                     ..plain
                 }
             }
+            Reply::Answer(Answer { outcome: Err(why), .. })
+                if let Some(deferral) = why.deferral() =>
+            {
+                Self::of(&Reply::Failure(deferral.into()))
+            }
             Reply::Answer(Answer { outcome: Err(rejection), replayed }) => {
                 let (a, x, y) = rejections::to_words(rejection);
                 let flags = if *replayed { REPLAYED } else { 0 };
@@ -230,9 +235,10 @@ impl Words {
     }
 }
 
-/// One rejection of each kind, with zero operands.
+/// One rejection of each kind that a caller can get, with zero operands.
 pub fn every_rejection() -> impl Iterator<Item = Rejection> {
-    rejections::NUMBERS.iter().filter_map(|number| rejections::from_words(*number, 0, 0))
+    let all = rejections::NUMBERS.iter().filter_map(|number| rejections::from_words(*number, 0, 0));
+    all.filter(|why| why.deferral().is_none())
 }
 
 /// Rebuilds a rejection from its code, looking up its operands by name. `None` if this release does

@@ -56,6 +56,7 @@ pub mod refund;
 pub mod repayment;
 mod resolver;
 pub mod reverse;
+pub mod risk;
 pub mod score;
 pub mod service;
 pub mod service_order;

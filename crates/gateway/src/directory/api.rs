@@ -71,11 +71,21 @@ impl Api {
         name: &Name,
         deadline: runtime::Instant,
     ) -> Result<(), Status> {
+        self.await_shards_at(|known| known.version_of(name), deadline).await
+    }
+
+    /// Waits until every shard has applied the changes up to a version, which must be that of a record that shards get.
+    pub(crate) async fn await_shards_at(
+        &self,
+        version: impl Fn(&ledger::Directory) -> u64,
+        deadline: runtime::Instant,
+    ) -> Result<(), Status> {
+        let mut wanted = None;
         while runtime::Instant::now() < deadline && self.follower.look(deadline).await.is_ok() {
             let known = self.follower.known();
+            let wanted = *wanted.get_or_insert_with(|| version(&known));
             let heard = |shard| known.heard().get(&shard).map_or(0, |heard| heard.version);
-            if (0..self.router.shards().count()).all(|shard| heard(shard) >= known.version_of(name))
-            {
+            if (0..self.router.shards().count()).all(|shard| heard(shard) >= wanted) {
                 return Ok(());
             }
             tokio::time::sleep(SHARDS_POLL).await;

@@ -131,6 +131,7 @@ impl Writer {
         if transactions.is_none()
             && caller.moved_aliases.is_none()
             && !self.needs_preparing(&caller, form)
+            && (has_only_claims || !self.reads.directory_copy().has_fraud_reports())
         {
             return self.router.submit(caller, requests.map(|it| self.with_tags(it)), way, is_bulk);
         }
@@ -185,7 +186,8 @@ impl Writer {
         };
         let needs_read = intent.unresolved_reversal().is_some()
             || names_freeze(&intent)
-            || self.promise(&intent).is_some();
+            || self.promise(&intent).is_some()
+            || self.may_pay_reported(&intent);
         let mut requests = [self.with_tags(Ok(intent))];
         if needs_read || self.needs_preparing(&caller, form) {
             // Boxed, so that other calls do not carry its state.
@@ -242,6 +244,9 @@ impl Writer {
         }
         if let Some(risk) = self.risk.as_ref().filter(|_| form != Form::Judged) {
             Box::pin(risk.judge(requests, caller)).await;
+        }
+        if requests.iter().flatten().any(|it| self.may_pay_reported(it)) {
+            Box::pin(self.name_reported_payees(requests, deadline)).await;
         }
         if let Some(operator) = &caller.operator {
             operator.attach(requests, form);

@@ -52,7 +52,7 @@ impl Ledger {
         }
         let payer = self.reserved(&payer, *amount)?;
         let revocable = Some((DebitId::Hold(*hold), self.now.plus_ms(*timeout_ms)));
-        let held = Debit { revocable, ..Debit::new(*credit, *amount) };
+        let held = Debit { revocable, ..Debit::new(*credit, *amount, None) };
         self.approve_debit(&payer, held, Approval::Needed)?;
 
         self.write_account(payer, None);

@@ -7,7 +7,8 @@
 //! An ordinary account passes the same check when it pays an envelope, an offer or a charge, if its record [has limits](Guard::has_limits).
 //!
 //! Invariants:
-//! - A debit and the change to the record are one entry. A rejected request changes neither.
+//! - A debit and the change to the record are one entry. A rejected request changes neither, except that the record notes a debit that
+//!   a risk rule has stopped.
 //! - A protected wallet without a record cannot pay.
 
 use std::any::Any;
@@ -22,10 +23,11 @@ use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
+use crate::model::key::Key;
 use crate::orders::order::Order;
 use crate::orders::product::Present;
-use crate::orders::step::Report;
-use crate::protocol::batch::{Command, Leg, Signed};
+use crate::orders::step::{Effect, Report, Step};
+use crate::protocol::batch::{Command, Leg, Request, Signed};
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::setting::Setting;
@@ -81,20 +83,44 @@ pub trait Guard {
     /// An order's body in a restored cluster, if it is a record that has access to end.
     fn after_restore(&self, order: &Order, directory: &Directory) -> Option<Vec<u8>>;
 
-    /// Approves and counts a debit. Returns the record's new body, and an event. `decoded` saves decoding the same body again.
+    /// Approves and counts a debit. `decoded` saves decoding the same body again.
     ///
     /// # Errors
-    /// When the debit is not authorized, or is over a limit.
+    /// When the debit is not authorized, is over a limit, or is stopped by a risk rule.
     fn approve(
         &self,
         record: &Order,
         decoded: Option<DecodedRecord>,
         debit: &Debit,
         present: Present<'_>,
-    ) -> Result<(Vec<u8>, Option<Report>), Rejection>;
+    ) -> Result<ApprovedDebit, RefusedDebit>;
 
     /// The record's new body after `minor` units of an approved debit came back, if it changes.
     fn release(&self, record: &Order, debit: DebitId, minor: u64) -> Option<Vec<u8>>;
+}
+
+/// What an approved debit does to its wallet's record.
+#[derive(Debug)]
+pub struct ApprovedDebit {
+    pub body: Vec<u8>,
+    pub event: Option<Report>,
+    /// The events and child records of a debit that was flagged.
+    pub flag: Vec<Effect>,
+}
+
+/// Gives the step in which a record notes a stopped debit. It gets the record as it was before the request's other debits.
+pub type NoteStop = Box<dyn FnOnce(&Order) -> Step>;
+
+/// Why the guard refuses a debit.
+pub struct RefusedDebit {
+    pub why: Rejection,
+    pub note: Option<NoteStop>,
+}
+
+impl From<Rejection> for RefusedDebit {
+    fn from(why: Rejection) -> Self {
+        Self { why, note: None }
+    }
 }
 
 /// Money that is about to leave a protected wallet, or to be held in it.
@@ -108,6 +134,10 @@ pub struct Debit {
     pub requested: Amount,
     /// For a debit that can be returned: its id, and the latest time of a return.
     pub revocable: Option<(DebitId, Time)>,
+    /// `None` for a hold.
+    pub transfer: Option<TransferId>,
+    /// Whether it reverses or refunds a payment that the wallet has received.
+    pub is_return: bool,
 }
 
 /// Identifies a debit that can be returned.
@@ -142,8 +172,12 @@ impl Approval {
 }
 
 impl Debit {
-    pub(crate) const fn new(payee: AccountId, amount: Amount) -> Self {
-        Self { payee, amount, requested: amount, revocable: None }
+    pub(crate) const fn new(
+        payee: AccountId,
+        amount: Amount,
+        transfer: Option<TransferId>,
+    ) -> Self {
+        Self { payee, amount, requested: amount, revocable: None, transfer, is_return: false }
     }
 }
 
@@ -166,6 +200,19 @@ impl Present<'_> {
     #[must_use]
     pub fn is_protected(self, account: AccountId) -> bool {
         self.ledger.protected_wallet(account).is_some()
+    }
+
+    /// The idempotency key of the request that is running on this shard, if one is.
+    #[must_use]
+    pub const fn key(self) -> Option<Key> {
+        self.ledger.output.key
+    }
+
+    /// The account that a charge or an offer pays, if the gateway has found reports against it.
+    #[must_use]
+    pub fn reported_payee(self, order: OrderId) -> Option<AccountId> {
+        let named = self.ledger.output.reported_payees.as_ref()?;
+        named.iter().find(|(it, _)| *it == order).map(|(_, payee)| *payee)
     }
 
     /// Whether the caller's action may give a customer's consent as at feature level 2. Only an API
@@ -206,6 +253,23 @@ impl Ledger {
             return self.approve(&self.debits(position, legs, approval));
         }
         Ok(())
+    }
+
+    /// [`Self::approve`] for the legs of a reversal.
+    pub(crate) fn approve_reversal(
+        &mut self,
+        position: u16,
+        legs: &[PostedLeg],
+    ) -> Result<(), Rejection> {
+        let mut debits = self.debits(position, legs, Approval::Needed);
+        debits.iter_mut().for_each(|(_, debit)| debit.is_return = true);
+        self.approve(&debits)
+    }
+
+    #[inline]
+    pub(crate) fn note_reported_payees(&mut self, request: &Request) {
+        self.output.reported_payees =
+            request.command.attachments().and_then(|it| it.reported_payees.clone());
     }
 
     /// [`Self::approve`] for one debit.
@@ -266,9 +330,10 @@ impl Ledger {
     ) -> Vec<(Account, Debit)> {
         let debit = |(leg, number): (&PostedLeg, u8)| {
             let payee = leg.remote.map_or(leg.credit.id, |remote| remote.account);
-            let id = DebitId::Leg(self.transfer_at(position), number);
+            let transfer = self.transfer_at(position);
+            let id = DebitId::Leg(transfer, number);
             let revocable = (!self.is_here(&payee)).then_some((id, self.now.plus_ms(RETURN_MS)));
-            (leg.debit, Debit { revocable, ..Debit::new(payee, leg.amount) })
+            (leg.debit, Debit { revocable, ..Debit::new(payee, leg.amount, Some(transfer)) })
         };
         legs.iter().zip(0..).filter(|(leg, _)| approval.is_missing(&leg.debit)).map(debit).collect()
     }
@@ -290,23 +355,39 @@ impl Ledger {
         is_dry_run: bool,
     ) -> Result<(), (usize, Rejection)> {
         let mut approved = Vec::with_capacity(debits.len());
-        let result = debits.iter().try_for_each(|(wallet, debit)| {
+        let result = debits.iter().try_for_each(|(wallet, debit)| -> Result<(), RefusedDebit> {
             let (guard, record) = self.record_of(wallet).ok_or(Rejection::PasswordNotSet)?;
             let decoded = self.take_signer(&record);
-            let (body, event) = guard.approve(&record, decoded, debit, self.present())?;
+            let ApprovedDebit { body, event, flag } =
+                guard.approve(&record, decoded, debit, self.present())?;
             self.orders.put(Order { body: body.into(), ..record.clone() });
-            approved.push((record, event));
+            approved.push((record, event, flag));
             Ok(())
         });
-        let result = result.map_err(|why| (approved.len(), why));
         if result.is_err() || is_dry_run {
-            approved.into_iter().rev().for_each(|(before, _)| self.orders.put(before));
-            return result;
+            let place = approved.len();
+            approved.into_iter().rev().for_each(|(before, ..)| self.orders.put(before));
+            let Err(RefusedDebit { why, note }) = result else { return Ok(()) };
+            if let Some((note, (wallet, _))) = note.filter(|_| !is_dry_run).zip(debits.get(place)) {
+                self.step_record(wallet, note);
+            }
+            return Err((place, why));
         }
-        for (record, event) in &approved {
-            event.iter().for_each(|event| self.send_report(record, event));
+        for ((record, event, flag), (wallet, _)) in approved.into_iter().zip(debits) {
+            event.iter().for_each(|event| self.send_report(&record, event));
+            if !flag.is_empty() {
+                self.step_record(wallet, |record| Step::unchanged(record).with_all(flag));
+            }
         }
         Ok(())
+    }
+
+    #[cold]
+    fn step_record(&mut self, wallet: &Account, step: impl FnOnce(&Order) -> Step) {
+        if let Some((_, record)) = self.record_of(wallet) {
+            let step = step(&record);
+            self.write_order(record, &step);
+        }
     }
 
     /// Subtracts returned money from a wallet's limit counters.

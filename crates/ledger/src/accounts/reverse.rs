@@ -1,7 +1,6 @@
 //! Reversing a transfer. A transfer is reversed in full and at most once, even under different
 //! keys.
 
-use crate::accounts::protection::Approval;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::fetched::Fetched;
@@ -65,7 +64,7 @@ impl Ledger {
             self.touch_account(leg.credit);
         }
         let posted = self.undoing(tenant, &undo.legs)?;
-        self.approve_legs(position, &posted, Approval::Needed)?;
+        self.approve_reversal(position, &posted)?;
 
         let mut journal = Journal::new(JournalKind::Reversal, &posted);
         journal.reverses = Some(transfer);
@@ -105,7 +104,7 @@ impl Ledger {
         let currency = payee.currency;
         let debited = self.debited(&payee, amount)?;
         let leg = self.remote_leg(debited, &self.due_to(&payer, currency), amount, payer)?;
-        self.approve_legs(position, &[leg], Approval::Needed)?;
+        self.approve_reversal(position, &[leg])?;
 
         let (kind, legs, reverses) = (JournalKind::Reversal, [leg], Some(transfer));
         self.write(position, &Journal { kind, legs: &legs, reverses });

@@ -53,12 +53,14 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let annotating = self.begin_annotation(position, request, fetched);
+        self.output.key = Some(request.key);
         let executed = match request.command.value_date() {
             None => self.run_command(position, request, fetched),
             Some(date) => {
                 self.execute_dated(request, date, |it| it.run_command(position, request, fetched))
             }
         };
+        self.output.key = None;
         if let Some(annotating) = annotating {
             self.end_annotation(&annotating, request, &executed);
         }

@@ -8,7 +8,8 @@
 //! | Record | Stores the outcome | |
 //!
 //! A rejection is stored under the key like a success. It changes nothing else, except counters of failed attempts such as wrong
-//! passwords. Only [`Rejection::MethodNotEnabled`] and [`Rejection::TableChanged`] are not stored, so that the call can be sent again.
+//! passwords. Only a [deferral](Rejection::deferral), [`Rejection::MethodNotEnabled`] and [`Rejection::TableChanged`] are not stored, so
+//! that the call can be sent again.
 
 use crate::accounts::plain_transfer::Progress;
 use crate::cross_shard::dispatch::Dispatch;
@@ -191,6 +192,7 @@ impl Ledger {
         if !is_plain {
             self.mark_key(request);
             self.begin_signed(request);
+            self.note_reported_payees(request);
             self.output.owner = request.command.attachments().and_then(|it| it.owner);
             attempt.fingerprint = self.begin_text(&request.command, attempt.fingerprint, fetched);
         }
@@ -207,6 +209,7 @@ impl Ledger {
         self.end_text();
         self.end_signed();
         self.output.owner = None;
+        self.output.reported_payees = None;
         if !(is_done && request.command.is_reported()) {
             return false;
         }
@@ -232,8 +235,9 @@ impl Ledger {
     ) -> Outcome {
         let outcome =
             result.map(|()| Posted { transfer: self.transfer_at(attempt.position), at: self.now });
-        let is_forgotten = |why| {
+        let is_forgotten = |why: Rejection| {
             matches!(why, Rejection::MethodNotEnabled | Rejection::TableChanged)
+                || why.deferral().is_some()
                 || Plant::ForgetRejections.is_on()
         };
         if !result.is_err_and(is_forgotten) {

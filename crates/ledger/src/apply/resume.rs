@@ -43,6 +43,7 @@ impl Ledger {
         let (key, fingerprint) = (pending.scoped, pending.fingerprint);
         let attempt = Attempt { position, request, key, fingerprint, fetched };
         self.begin_signed(request);
+        self.note_reported_payees(request);
         self.begin_text(&request.command, fingerprint, fetched);
         let executed = self.run_annotated(position, request, fetched);
         self.publish(&attempt, executed.is_ok());

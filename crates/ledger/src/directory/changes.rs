@@ -52,11 +52,14 @@ impl Ledger {
             return Err(Rejection::InvalidCommand);
         }
         let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) | Name::SupportUrl(owner) | Name::ClosedThrough(owner) | Name::Biller(owner, _) if *owner == tenant);
-        if tenant != TenantId(0) && !is_own {
+        if tenant != TenantId(0) && !is_own && name.risk_of() != Some(tenant) {
             return Err(Rejection::InvalidCommand);
         }
         if matches!(name, Name::AllTenants | Name::TenantPair(..)) {
             return self.set_permission(name, *record == Record::Allowed);
+        }
+        if name.risk_of().is_some() {
+            return self.change_risk(name, record);
         }
         if *record == Record::Leaked {
             return self.revoke_leaked(request, name);
@@ -81,6 +84,33 @@ impl Ledger {
         self.write_record(name, self.alias_tombstone(name, record).as_ref().unwrap_or(record));
         if let Name::LendingCap(tenant, currency) = *name {
             self.share_new_cap(LoanBook { tenant, currency });
+        }
+        Ok(())
+    }
+
+    fn change_risk(&mut self, name: &Name, record: &Record) -> Result<(), Rejection> {
+        if !self.has(Feature::RiskRules) {
+            return Err(Rejection::InvalidCommand);
+        }
+        match (name, record) {
+            (&Name::RulePart(tenant, _, number), _) => self.write_rule_part(tenant, number, record),
+            (&Name::RuleFile(tenant), Record::RuleFile(file)) => self.switch_rules(tenant, **file),
+            (&Name::FraudReport(tenant, by, _), Record::FraudReport(report)) => {
+                self.add_fraud_report(tenant, by, report)
+            }
+            (&Name::FraudReport(tenant, ..), &Record::Withdrawn(transfer)) => {
+                self.withdraw_fraud_reports(tenant, transfer)
+            }
+            _ => self.write_if_room(name, record),
+        }
+    }
+
+    pub(super) fn write_if_room(&mut self, name: &Name, record: &Record) -> Result<(), Rejection> {
+        if !self.directory.has_room(name) {
+            return Err(Rejection::DirectoryFull);
+        }
+        if self.directory.get(name) != Some(record) {
+            self.write_record(name, record);
         }
         Ok(())
     }
@@ -149,6 +179,10 @@ impl Ledger {
             | Name::AllTenants
             | Name::ProtectedByDefault(_)
             | Name::MerchantFee(..)
+            | Name::RuleFile(_)
+            | Name::RulePart(..)
+            | Name::RulesEnforced(_)
+            | Name::FraudReport(..)
             | Name::TenantPair(..) => Ok(()),
             Name::Alias(..) if matches!(record, Record::Alias(it) if self.is_erased(*it)) => {
                 Err(Rejection::AccountClosed)

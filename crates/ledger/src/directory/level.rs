@@ -213,6 +213,10 @@ const fn level_of_change(name: &Name, record: &Record) -> u32 {
         (Name::CredentialCutOff(_) | Name::RevokedKey(..) | Name::KeyIssuer(_), _)
         | (_, Record::Leaked) => Feature::LeakedKeys,
         (Name::Restore, _) => Feature::RestoredAccess,
+        (_, Record::RuleFile(_) | Record::FraudReport(_) | Record::Withdrawn(_)) => {
+            Feature::RiskRules
+        }
+        _ if name.risk_of().is_some() => Feature::RiskRules,
         _ if name.is_treasury() => Feature::Overdrafts,
         (Name::Setting(_, setting), _) => setting.feature(),
         (Name::EarlierTenant(_), _) => Feature::TenantSettings,

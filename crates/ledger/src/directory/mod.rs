@@ -26,10 +26,12 @@ mod billers;
 mod changes;
 mod dated;
 mod envelope_move;
+mod fraud_reports;
 mod initial_tables;
 mod leaked_keys;
 mod level;
 mod restore;
+mod rule_files;
 mod settings;
 mod state;
 
@@ -40,6 +42,8 @@ pub use crate::protocol::directory::{
     ADDRESS_BYTES_MAX, ApiKeyRecord, ERASED_TRAIL, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord,
     Placement, Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
+pub use crate::protocol::risk::{FraudReport, REPORT_MS, RULE_PARTS_MAX, Reporter, RuleFile};
+pub use fraud_reports::{FraudReports, REPORTS_MAX};
 pub use leaked_keys::CUT_OFF_DELAY_MS;
 pub use level::LevelUnknown;
 pub use state::{

@@ -21,7 +21,8 @@ use crate::protocol::setting::Setting;
 const CENSUS: Name = Name::EarlierTenant(None);
 
 /// The features whose raise takes a census.
-pub(super) const COUNTED_FOR: [Feature; 2] = [Feature::TenantSettings, Feature::RenumberedLegs];
+pub(super) const COUNTED_FOR: [Feature; 3] =
+    [Feature::TenantSettings, Feature::RenumberedLegs, Feature::RiskRules];
 
 impl Directory {
     /// Whether a setting is on for a tenant. Each is off below the level that brings it, and has its
@@ -49,7 +50,7 @@ impl Directory {
     #[must_use]
     pub fn tenants_with_settings(&self) -> Option<BTreeSet<TenantId>> {
         let is_counting = self.get(&CENSUS).is_some() && !self.is_full();
-        if is_counting || !COUNTED_FOR.iter().all(|feature| self.has(*feature)) {
+        if is_counting || !self.has(Feature::RenumberedLegs) {
             return None;
         }
         let tenants = self.changes(0).filter_map(|(_, name, _)| {

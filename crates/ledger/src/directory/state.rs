@@ -5,13 +5,16 @@ use std::ops::Bound;
 
 use bincode::{Decode, Encode};
 
+use super::fraud_reports::{ALL_REPORTS_MAX, FraudReports};
+use super::rule_files::Compiled;
 use super::{LEVEL_FIRST, NodeRecord, Placement};
 use crate::feature::Feature;
 use crate::hash;
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::protocol::directory::{Name, Record};
+use crate::protocol::risk::Reporter;
 
-/// The most names in a directory, including tombstones: about 30 MB.
+/// The most names in a directory, including tombstones: about 30 MB. Reports of fraud have a bound of their own.
 pub const RECORDS_MAX: usize = 100_000;
 
 /// Tenants create aliases, so this limit reserves room for the operator's records.
@@ -43,6 +46,10 @@ pub struct Directory {
     aliases: BTreeMap<TenantId, usize>,
     /// The versions of each account's aliases, including tombstones. Derived.
     by_account: BTreeSet<(AccountId, u64)>,
+    /// Derived.
+    pub(super) reports: BTreeMap<(TenantId, Reporter), FraudReports>,
+    /// Derived when it is first needed.
+    pub(super) compiled: BTreeMap<TenantId, Compiled>,
     /// The records' contribution to the digest. Derived.
     digest: u128,
     /// Cached, because every payment reads it.
@@ -77,6 +84,13 @@ impl Directory {
     #[must_use]
     pub const fn version(&self) -> u64 {
         self.head.version
+    }
+
+    /// The version of the last change that was sent to the shards.
+    #[must_use]
+    pub fn version_for_shards(&self) -> u64 {
+        let last = self.by_version.iter().rfind(|(_, name)| name.is_for_shards());
+        last.map_or(0, |(version, _)| *version)
     }
 
     /// The time of the last heartbeat that the meta group sent, or that this shard received.
@@ -228,6 +242,9 @@ impl Directory {
         if self.records.contains_key(name) {
             return true;
         }
+        if matches!(name, Name::FraudReport(..)) {
+            return self.report_count() < ALL_REPORTS_MAX;
+        }
         let is_alias_room = |tenant: &TenantId| {
             let own = self.aliases.get(tenant).copied().unwrap_or(0);
             // Such a record takes the place of an alias that is about to be erased.
@@ -241,7 +258,11 @@ impl Directory {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.records.len() >= RECORDS_MAX
+        self.records.len().saturating_sub(self.report_count()) >= RECORDS_MAX
+    }
+
+    fn report_count(&self) -> usize {
+        self.reports.values().map(FraudReports::place_count).sum()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -274,6 +295,11 @@ impl Directory {
         self.by_account.extend(aliased(&name, &record).map(|account| (account, version)));
         if name == Name::Level {
             self.level = if let Record::Level(level) = record { Some(level) } else { None };
+        } else if let Name::RuleFile(tenant) = name {
+            self.compiled.insert(tenant, Compiled::default());
+        } else if let Name::FraudReport(tenant, by, place) = name {
+            let report = if let Record::FraudReport(it) = &record { Some(**it) } else { None };
+            self.reports.entry((tenant, by)).or_default().put(place, report);
         }
         self.records.insert(name, (version, record));
         self.isolates_tenants = match self.get(&Name::AllTenants) {

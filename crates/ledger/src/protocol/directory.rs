@@ -3,8 +3,9 @@
 use bincode::{Decode, Encode};
 
 use crate::model::amount::{AMOUNT_MAX, Currency};
-use crate::model::id::{AccountId, TenantId, Time};
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::value_date::ValueDate;
+use crate::protocol::risk::{FraudReport, RULE_PARTS_MAX, Reporter, RuleFile};
 use crate::protocol::setting::Setting;
 
 /// Begins the name under which a gateway records an erased account's alias. No caller's alias can have it.
@@ -84,6 +85,14 @@ pub enum Name {
     KeyIssuer(String),
     /// A number that identifies the latest restore. No command writes it.
     Restore,
+    /// The risk rules that a tenant has published.
+    RuleFile(TenantId),
+    /// A part of a rule file, by its set and number. The meta group chooses the set.
+    RulePart(TenantId, bool, u8),
+    /// Whether a tenant's rules may stop payments, or only flag them. The tenant sets it.
+    RulesEnforced(TenantId),
+    /// A place in a list of reported payments. The meta group chooses the place.
+    FraudReport(TenantId, Reporter, u16),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -112,6 +121,10 @@ pub enum Record {
     DeletedAlias(AccountId),
     /// Revokes an API key, and ends what it may have created. It is never stored.
     Leaked,
+    RuleFile(Box<RuleFile>),
+    FraudReport(Box<FraudReport>),
+    /// Withdraws a transfer's reports of fraud. It is never stored.
+    Withdrawn(TransferId),
 }
 
 /// A node, as it reports itself.
@@ -179,7 +192,12 @@ impl Name {
                 | (Self::ApiKey(_) | Self::RevokedKey(..), Record::ApiKey(_) | Record::Leaked)
                 | (Self::Alias(..), Record::Alias(_))
                 | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
-                | (Self::ProtectedByDefault(_) | Self::Setting(..), Record::Switch(_))
+                | (
+                    Self::ProtectedByDefault(_) | Self::Setting(..) | Self::RulesEnforced(_),
+                    Record::Switch(_),
+                )
+                | (Self::RuleFile(_), Record::RuleFile(_))
+                | (Self::FraudReport(..), Record::FraudReport(_) | Record::Withdrawn(_))
                 | (Self::Asset(..) | Self::KeptMethods(_), Record::Allowed)
                 | (Self::MerchantFee(..), Record::Gone)
                 | (Self::Biller(..), Record::Number(_) | Record::Gone)
@@ -194,7 +212,7 @@ impl Name {
                 }
                 (Self::Shard(_), Record::Placement(placement)) => placement.is_sound(),
                 (Self::Tenant(_), Record::Tenant(tenant)) => tenant.is_sound(),
-                (Self::Table(..), Record::Table(content)) => {
+                (Self::Table(..) | Self::RulePart(..), Record::Table(content)) => {
                     (1..=TABLE_BYTES_MAX).contains(&content.len())
                 }
                 (Self::SupportUrl(_), Record::Table(url)) => url.len() <= SUPPORT_URL_BYTES_MAX,
@@ -211,6 +229,19 @@ impl Name {
                 | Self::OverdraftUsed(..)
                 | Self::MerchantFee(..)
         )
+    }
+
+    /// The tenant whose rules or reports of fraud it belongs to.
+    pub(crate) const fn risk_of(&self) -> Option<TenantId> {
+        if let Self::RuleFile(tenant)
+        | Self::RulePart(tenant, ..)
+        | Self::RulesEnforced(tenant)
+        | Self::FraudReport(tenant, ..) = *self
+        {
+            Some(tenant)
+        } else {
+            None
+        }
     }
 
     fn is_sound(&self) -> bool {
@@ -230,7 +261,11 @@ impl Name {
             | Self::ErasedAliases(_)
             | Self::EnvelopesMoved
             | Self::SupportUrl(_)
+            | Self::RuleFile(_)
+            | Self::RulesEnforced(_)
+            | Self::FraudReport(..)
             | Self::ProtectedByDefault(_) => true,
+            Self::RulePart(_, _, number) => *number < RULE_PARTS_MAX,
             Self::Asset(_, asset) => {
                 asset.is_asset() && Currency::from_code(asset.letters()).is_err()
             }
@@ -274,6 +309,10 @@ impl Name {
             | Self::Setting(..)
             | Self::EarlierTenant(_)
             | Self::LendingCap(..)
+            | Self::RuleFile(_)
+            | Self::RulePart(..)
+            | Self::RulesEnforced(_)
+            | Self::FraudReport(_, Reporter::Tenant, _)
             | Self::TenantPair(..) => true,
             Self::Tenant(_)
             | Self::ApiKey(_)
@@ -285,6 +324,7 @@ impl Name {
             | Self::LendingUsed(..)
             | Self::SupportUrl(_)
             | Self::ErasedAliases(_)
+            | Self::FraudReport(_, Reporter::Customer, _)
             | Self::Alias(..) => false,
         }
     }

@@ -16,6 +16,7 @@ pub(crate) mod directory;
 pub(crate) mod message;
 pub(crate) mod outcome;
 pub(crate) mod rejection;
+pub(crate) mod risk;
 pub(crate) mod setting;
 pub(crate) mod transaction;
 pub(crate) mod treasury;

@@ -23,6 +23,7 @@ use crate::model::service_order_state::ServiceOrderState;
 use crate::model::service_stage::ServiceStage;
 use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
+use crate::protocol::batch::Deferral;
 use crate::protocol::rejection::cause::{LegCause, Refusal};
 
 generate::rejections! {
@@ -281,7 +282,7 @@ generate::rejections! {
         #[action("Unbind a card first. An account can have at most 16 cards, and remembers at most 64 as another person's.")]
         TooManyCards,
         #[code("RISK_DENIED", 51, PRECONDITION)]
-        #[error("the risk engine denied the request")]
+        #[error("the risk check denied the request")]
         #[action("Ask your risk team for the reason. The denial is final for this idempotency key; use a new key if the payment is approved later.")]
         RiskDenied,
         #[code("PASSWORD_WRONG", 52, PRECONDITION)]
@@ -1103,10 +1104,36 @@ generate::rejections! {
             /// When the oldest of them is 24 hours old.
             until: Time,
         },
+        #[code("TOO_MANY_FRAUD_REPORTS", 880, PRECONDITION)]
+        #[error("too many reports already wait for a decision: 8 of one customer, or 5,000 in all")]
+        #[action("Contact the wallet's support. The tenant confirms or withdraws the reports that wait.")]
+        TooManyFraudReports,
+        #[code("RISK_CHALLENGED", 881, DEFERRAL)]
+        #[error("a risk rule asks for the payment password")]
+        #[action("Authorize the payment with the password, and send it again. The idempotency key stays free.")]
+        RiskChallenged,
+        #[code("RISK_HELD", 882, DEFERRAL)]
+        #[error("a risk rule holds the payment back")]
+        #[action("Send it again later. The idempotency key stays free.")]
+        RiskHeld,
     }
 }
 
 impl Rejection {
+    /// What a payment waits for, if a risk rule has put it off. That is no outcome, and callers see it as a failure.
+    #[must_use]
+    pub const fn deferral(&self) -> Option<Deferral> {
+        let number =
+            if let Self::LegRejected { cause, .. } = self { cause.number } else { self.number() };
+        if number == Self::RiskChallenged.number() {
+            Some(Deferral::Challenge)
+        } else if number == Self::RiskHeld.number() {
+            Some(Deferral::Review)
+        } else {
+            None
+        }
+    }
+
     /// Whether it refuses a request's signature. It is then not the outcome of the request's key.
     #[must_use]
     pub const fn is_of_signature(&self) -> bool {

@@ -1,6 +1,6 @@
 //! An index of risk decisions by payer, so that the latest can be read without a scan of all events.
 //!
-//! It is written from feature level 2 on, and only for requests that a risk engine has judged.
+//! It is written from feature level 2 on, and only for requests that a risk engine has judged, or a rule has stopped.
 
 use bincode::{Decode, Encode};
 
@@ -32,6 +32,13 @@ impl RiskRecord {
     }
 
     #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(64);
+        codec::put_cold(self, &mut bytes);
+        bytes
+    }
+
+    #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         codec::get_cold(bytes).ok()
     }
@@ -58,9 +65,7 @@ impl Ledger {
 
     fn add_risk_record(&mut self, subject: u128, record: &RiskRecord) {
         if self.has(Feature::SecurityStatus) {
-            let mut bytes = Vec::with_capacity(64);
-            codec::put_cold(record, &mut bytes);
-            self.add_child(RiskRecord::parent(subject), &bytes);
+            self.add_child(RiskRecord::parent(subject), &record.to_bytes());
         }
     }
 }

@@ -376,8 +376,12 @@ impl Ledger {
     }
 
     fn answer_request(&mut self, request: TransferId, outcome: Result<(), Rejection>) {
-        if let Some(done) = self.channels.take_transaction(&request) {
-            self.keep_final(&done, outcome.map(|()| Posted { transfer: request, at: self.now }));
+        let Some(done) = self.channels.take_transaction(&request) else { return };
+        let outcome = outcome.map(|()| Posted { transfer: request, at: self.now });
+        if outcome.is_err_and(|why| why.deferral().is_some()) {
+            self.output.finals.push((done.scoped, outcome));
+        } else {
+            self.keep_final(&done, outcome);
         }
     }
 

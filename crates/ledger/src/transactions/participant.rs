@@ -166,7 +166,12 @@ impl Ledger {
                 let requested = amount_of(requested, *number).unwrap_or(leg.amount);
                 debits.push((
                     *wallet,
-                    Debit { payee: leg.credit, amount: leg.amount, requested, revocable },
+                    Debit {
+                        requested,
+                        revocable,
+                        is_return: part.reverses.is_some(),
+                        ..Debit::new(leg.credit, leg.amount, Some(id))
+                    },
                 ));
                 numbers.push(*number);
             }

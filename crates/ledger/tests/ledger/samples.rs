@@ -224,7 +224,12 @@ fn name(command: &Command) -> &'static str {
             "deliver-freeze-confirmed"
         }
         Command::Direct { record, .. } | Command::Report { record, .. } => match record {
-            Record::Gone | Record::DeletedAlias(_) | Record::Leaked => "direct-gone",
+            Record::Gone
+            | Record::DeletedAlias(_)
+            | Record::Leaked
+            | Record::RuleFile(_)
+            | Record::FraudReport(_)
+            | Record::Withdrawn(_) => "direct-gone",
             Record::Node(_) => "report-node",
             Record::Placement(_) => "report-placement",
             Record::Tenant(_) => "direct-tenant",

@@ -53,7 +53,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "household",
         ],
     ),
-    ("Customers", &["wallet", "customer", "card", "password", "score", "closure"]),
+    ("Customers", &["wallet", "customer", "card", "password", "risk", "score", "closure"]),
     ("Wallet and checkout", &["session", "merchant-key", "credential", "payee"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "feed", "webhook"]),

@@ -1,8 +1,8 @@
 //! Brings a protected wallet's debits to its record, unless the product that debits has approved them.
 
 use ledger::{
-    AccountId, AccountKind, Command, Debit, DebitId, DecodedRecord, Directory, Guard, Order,
-    OrderId, Present, Rejection, Report, Signed, TenantId, codec,
+    AccountId, AccountKind, ApprovedDebit, Command, Debit, DebitId, DecodedRecord, Directory,
+    Guard, Order, OrderId, Present, RefusedDebit, Signed, TenantId, codec,
 };
 
 use crate::customer::wallet::guard;
@@ -110,7 +110,7 @@ impl Guard for WalletGuard {
         decoded: Option<DecodedRecord>,
         debit: &Debit,
         present: Present<'_>,
-    ) -> Result<(Vec<u8>, Option<Report>), Rejection> {
+    ) -> Result<ApprovedDebit, RefusedDebit> {
         match decoded.and_then(|it| it.downcast::<Body>().ok()) {
             Some(mut body) => guard::approve(&mut body, record, debit, present),
             None => guard::approve(&mut Body::of(record), record, debit, present),

@@ -157,9 +157,9 @@ impl Closure<'_> {
         let record = present.open_order(record_id(order.tenant, wallet.id));
         let record = record.ok_or(Rejection::CardNotFound)?;
         let mut customer = customer::Body::of(record);
-        let (terms, event) = customer.approve_payout(payout, record, present)?;
+        let (terms, events) = customer.approve_payout(payout, record, present)?;
         let step = self.start_payout(terms, Draw { payer, amount: payout.amount });
-        Ok(step.with(Effect::Rewrite(record.id, encode(&customer))).report(event))
+        Ok(step.with(Effect::Rewrite(record.id, encode(&customer))).with_all(events))
     }
 
     /// A payout has no fee. The closure is its payee if the bank declines it.

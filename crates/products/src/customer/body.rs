@@ -19,6 +19,7 @@ use crate::message::service_order::Source;
 use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
 use crate::model::used::Used;
+use crate::risk::Profile;
 
 pub const CARDS_MAX: usize = 16;
 
@@ -95,6 +96,9 @@ pub struct Body {
     pub(crate) password_replaced_at: Time,
     /// The keys from before the latest restore that nobody has confirmed.
     pub(super) unconfirmed: Vec<OldKey>,
+    pub(super) profile: Profile,
+    /// The payments that a risk rule has stopped lately, oldest first.
+    pub(super) stops: Vec<wallet::Stop>,
 }
 
 impl Body {
@@ -131,6 +135,8 @@ impl Body {
             methods: None,
             password_replaced_at: Time(0),
             unconfirmed: Vec::new(),
+            profile: Profile::default(),
+            stops: Vec::new(),
         }
     }
 

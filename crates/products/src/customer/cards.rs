@@ -93,7 +93,7 @@ pub(super) fn ask(
     let card = match action {
         CardAction::CheckName(card, check) => return body.check_name(card, check, present),
         CardAction::CheckCode(card, check) => return body.check_code(card, check, now),
-        CardAction::Checked(check, verdict) => return body.checked(check, verdict, now),
+        CardAction::Checked(check, verdict) => return body.checked(check, verdict, present),
         CardAction::SetFunding(card, funding) => {
             body.set_card_funding(card, funding, now);
             return Ok(body.step());

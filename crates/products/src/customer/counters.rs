@@ -102,6 +102,13 @@ pub(super) struct Counted {
     pub(super) origin: Origin,
 }
 
+impl Counted {
+    /// Whether it is money that the customer has spent or sent to a card, and so is in the wallet's profile.
+    pub(super) fn is_spending(&self) -> bool {
+        self.counts.contains(&Count::Out)
+    }
+}
+
 /// What initiated an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Origin {

@@ -4,19 +4,23 @@
 //! is treated as a card is: the class limits apply to it only in a protected wallet.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId};
+use ledger::{
+    AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, Step, TenantId,
+};
 
 use super::Way;
 use super::body::{Body, encode};
 use super::counters::{Cap, Counted};
 use super::money::payers_card;
 use super::owner::{Others, owner_of};
+use super::wallet::{Outgoing, Stopped};
 use crate::message::consent::{CreditTerms, Instalments, Payee, RequestDigest};
 use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
 use crate::model::ids::record_id;
 use crate::model::rate::Fee;
 use crate::repayment::BankCard;
+use crate::risk::{Kind, Source};
 use crate::tables::{Cards, Payments};
 
 /// What a line is about to do. If a card is given, it is used instead of the wallet.
@@ -55,6 +59,8 @@ pub(crate) struct Borrower<'a> {
     /// The record, once the step has changed it.
     changed: Option<Body>,
     events: Vec<Effect>,
+    /// The use that a risk rule has stopped.
+    stopped: Option<Box<Stopped>>,
 }
 
 impl CreditUse {
@@ -72,7 +78,7 @@ impl CreditUse {
 
 impl<'a> Borrower<'a> {
     pub(crate) const fn new(line: &'a Order, account: AccountId, present: Present<'a>) -> Self {
-        Self { line, account, present, changed: None, events: Vec::new() }
+        Self { line, account, present, changed: None, events: Vec::new(), stopped: None }
     }
 
     /// A copy of the record. A plain wallet may have none.
@@ -151,10 +157,35 @@ impl<'a> Borrower<'a> {
             _ => amount.minor(),
         };
         let counted = body.count(BusinessDate::at(present.now), minor, &limits, &others)?;
+        let screened = self
+            .outgoing(usage, payee, amount)
+            .map(|it| body.screen(&it, &consent, record, present));
+        let flag = screened.transpose().map_err(|stopped| self.stopped.insert(stopped).why())?;
 
         self.changed = Some(body);
-        self.events.extend(consent.event.map(Effect::Report));
+        self.events.extend(
+            consent.event.map(Effect::Report).into_iter().chain(flag.into_iter().flatten()),
+        );
         Ok(Approved { card, counted: counted.encode() })
+    }
+
+    /// A use as the risk rules see it. They never see a repayment.
+    fn outgoing(&self, usage: CreditUse, payee: Option<Payee>, amount: Amount) -> Option<Outgoing> {
+        let kind = match usage {
+            CreditUse::Purchase { .. } => Kind::Purchase,
+            CreditUse::Collection => Kind::Debt,
+            CreditUse::Draw(Some(_), _) => Kind::Withdrawal,
+            CreditUse::Draw(None, _) => Kind::TopUp,
+            CreditUse::Repayment { .. } | CreditUse::Autopay(_) => return None,
+        };
+        let payee = payee.unwrap_or(Payee::Account(self.line.id.payee()));
+        Some(Outgoing::new(payee, amount, kind, Source::Credit, self.present.transfer()))
+    }
+
+    /// The line's step in place of its request, if a risk rule has stopped that.
+    pub(crate) fn into_stop(self) -> Option<Step> {
+        let record = self.present.open_order(record_id(self.line.tenant, self.account))?;
+        Some(self.stopped?.into_step(self.line, record))
     }
 
     /// The payee that an authorization must name, unless the use was authorized in advance.
@@ -212,7 +243,7 @@ impl<'a> Borrower<'a> {
         if let Some(counted) = Counted::read(&approved.counted)
             && let Ok(Some((_, mut body))) = self.record(None)
         {
-            body.counters.end(&counted, has_moved);
+            body.end_counted(&counted, has_moved);
             self.changed = Some(body);
         }
     }

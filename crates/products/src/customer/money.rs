@@ -1,11 +1,12 @@
 //! Limits and fees for money that moves between a customer's account and cards.
 
-use ledger::{AccountKind, Draw, Feature, Limit, Making, Order, Present, Rejection, Time};
+use ledger::{AccountKind, Draw, Effect, Feature, Limit, Making, Order, Present, Rejection, Time};
 
 use super::action::Wanted;
 use super::body::{Body, Card};
 use super::counters::{Cap, Count, Origin};
 use super::owner::Others;
+use super::wallet::{Consent, Outgoing};
 use crate::event::repayment::Kind;
 use crate::message::consent::Payee;
 use crate::model::calendar::BusinessDate;
@@ -13,6 +14,7 @@ use crate::model::card::CardId;
 use crate::model::closure::CardPayout;
 use crate::model::used::Used;
 use crate::repayment::{self, BankCard};
+use crate::risk;
 use crate::tables::tariff::Funding;
 use crate::tables::{Cards, Payments};
 
@@ -44,13 +46,13 @@ impl FeeQuote {
 }
 
 impl Body {
-    /// Authorizes and counts the withdrawal of a closing wallet's money. Returns its terms, and the authorization's event.
+    /// Authorizes and counts the withdrawal of a closing wallet's money. Returns its terms and its events.
     pub(crate) fn approve_payout(
         &mut self,
         CardPayout { card, amount, currency }: CardPayout,
         record: &Order,
         present: Present<'_>,
-    ) -> Result<(repayment::Terms, Option<ledger::Report>), Rejection> {
+    ) -> Result<(repayment::Terms, Vec<Effect>), Rejection> {
         payers_card(self, card)?;
         let consent = self.authorize(
             Payee::Card(card),
@@ -63,7 +65,35 @@ impl Body {
         let making =
             moves_within(self, wanted, consent.limit, Origin::requested(None), record, present)?;
         let terms = ledger::codec::get_hot(&making.terms).map_err(|_| Rejection::InvalidCommand)?;
-        Ok((terms, consent.event))
+        let outgoing =
+            Outgoing { kind: risk::Kind::Return, ..self.outgoing(wanted, record, present) };
+        let flag = self.screen(&outgoing, &consent, record, present).map_err(|it| it.why())?;
+        Ok((terms, consent.event.map(Effect::Report).into_iter().chain(flag).collect()))
+    }
+
+    /// Money to or from a card, as the risk rules see it.
+    pub(super) fn outgoing(
+        &self,
+        wanted: Wanted,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Outgoing {
+        let Wanted { kind, card, from, amount, .. } = wanted;
+        let source = if kind == Kind::TopUp || from.is_some() {
+            risk::Source::Card
+        } else {
+            risk::Source::Balance
+        };
+        let (payee, kind) = if kind == Kind::TopUp {
+            (Payee::TopUp(card), risk::Kind::TopUp)
+        } else if self.card(card).is_some_and(|it| it.is_others) {
+            (Payee::Card(card), risk::Kind::OthersCard)
+        } else if kind == Kind::Repayment {
+            (Payee::Card(card), risk::Kind::Debt)
+        } else {
+            (Payee::Card(card), risk::Kind::Withdrawal)
+        };
+        Outgoing::new(payee, amount, kind, source, present.transfer()).through_bank(record, present)
     }
 
     /// Whether a card's bill may include money that is on its way to the card.
@@ -97,11 +127,16 @@ pub(super) fn moves(
     origin: Origin,
     customer: &Order,
     present: Present<'_>,
-) -> Result<Making, Rejection> {
+) -> Result<Vec<Effect>, Rejection> {
     if present.is_protected(body.account) {
         body.check_unlocked(present.now)?;
     }
-    moves_within(body, wanted, None, origin, customer, present)
+    let making = moves_within(body, wanted, None, origin, customer, present)?;
+    let outgoing = body.outgoing(wanted, customer, present);
+    let mut effects =
+        body.screen(&outgoing, &Consent::default(), customer, present).map_err(|it| it.why())?;
+    effects.insert(0, Effect::Make(making));
+    Ok(effects)
 }
 
 /// Builds the order that moves the money. Money sent to a card counts against the customer's

@@ -17,7 +17,7 @@ use super::{Owner, bill_links, money, password, services};
 use crate::event::EventKind;
 use crate::event::repayment::Kind;
 use crate::feature;
-use crate::message::consent::{Payee, RequestDigest};
+use crate::message::consent::RequestDigest;
 use crate::model::birth_date::BirthDate;
 use crate::model::card::CardId;
 use crate::model::closure::holds_money;
@@ -309,12 +309,15 @@ fn moved(
         return Err(Rejection::RepaymentInProgress);
     }
     Body::check_currency(order, present)?;
-    let payee = if wanted.kind == Kind::TopUp { Payee::TopUp } else { Payee::Card };
+    let outgoing = body.outgoing(wanted, order, present);
     let consent =
-        body.authorize(payee(wanted.card), wanted.amount, Way::Online, order.currency, present)?;
+        body.authorize(outgoing.payee, wanted.amount, Way::Online, order.currency, present)?;
     let origin = Origin::requested(portion);
     let makes = money::moves_within(&mut body, wanted, consent.limit, origin, order, present)?;
-    Ok(body.step().with(Effect::Make(makes)).report(consent.event))
+    Ok(match body.screen(&outgoing, &consent, order, present) {
+        Ok(flag) => body.step().with(Effect::Make(makes)).report(consent.event).with_all(flag),
+        Err(stopped) => stopped.into_step(order, order),
+    })
 }
 
 /// The event for an action that only changes a setting.
@@ -386,7 +389,7 @@ fn reschedule(
 /// Handles the end of one of the customer's payments or repayments.
 fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     let Some(counted) = Counted::read(note) else { return body.step() };
-    body.counters.end(&counted, has_moved);
+    body.end_counted(&counted, has_moved);
     let declined = counted.origin.attempt.filter(|_| !has_moved);
     let event = declined.and_then(|attempt| body.declined(attempt, now));
     let planned = counted.origin.entry().and_then(|entry| body.end_entry(entry, has_moved));
@@ -470,7 +473,7 @@ fn run_autopay(mut body: Body, before: Autopay, order: &Order, present: Present<
                 *same = before.refused(now);
                 event = missed(account, before, *same);
             }
-            body.step().with(makes.ok().map(Effect::Make)).report(event)
+            body.step().with_all(makes.unwrap_or_default()).report(event)
         }
     };
     later(step, now)

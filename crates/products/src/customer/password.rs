@@ -157,6 +157,9 @@ pub(super) fn change(
         if old.is_none() { Feature::ResetSchedules } else { Feature::ChangedPasswords };
     body.password = new.map(Password::new);
     body.shown_until = Time(0);
+    if present.has(Feature::RiskRules) {
+        body.profile.note_password(now);
+    }
     let mut effects = body.revoke_all_and_report(present);
     if is_replaced && present.has(ends_schedules) {
         effects.extend(body.end_schedules());

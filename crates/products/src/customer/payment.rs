@@ -10,15 +10,15 @@ use super::body::Body;
 use super::counters::{Cap, Count, Origin};
 use super::money;
 use super::owner::Others;
-use super::wallet::Consent;
+use super::wallet::{Consent, Outgoing};
 use crate::event::repayment::Kind;
 use crate::message::consent::Payee;
 use crate::message::household::LinkId;
 use crate::message::service_order::Ticket;
 use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
-use crate::repayment;
 use crate::tables::Payments;
+use crate::{repayment, risk};
 
 /// The payment method, which decides the daily limit (PBoC, 银发〔2017〕296号).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -140,9 +140,18 @@ pub(super) fn pay(
     if let Grounds::ServiceOrder(ticket) = grounds {
         counted.origin = Origin::service_order(ticket);
     }
+    let flag = match body.screen(
+        &outgoing(payment, grounds, customer, present),
+        &consent,
+        customer,
+        present,
+    ) {
+        Ok(flag) => flag,
+        Err(stopped) => return Ok(stopped.into_step(customer, customer)),
+    };
 
     let (account, note) = (body.account, counted.encode());
-    let step = body.step().report(consent.event);
+    let step = body.step().report(consent.event).with_all(flag);
     let Some(card) = from else {
         let is_collection = limits_apply == Limits::Collection;
         let spending =
@@ -155,4 +164,20 @@ pub(super) fn pay(
     let terms = repayment::Terms { kind, account, amount, fee, from, to, payee, counted };
     let kind = AccountKind::Repayment;
     Ok(step.with(Effect::Make(Making { kind: kind.into(), terms: terms.encode(), paid: None })))
+}
+
+fn outgoing(
+    payment: Payment,
+    grounds: Grounds,
+    customer: &Order,
+    present: Present<'_>,
+) -> Outgoing {
+    let Payment { payee, amount, from, .. } = payment;
+    let is_debt = matches!(grounds, Grounds::ServiceOrder(_));
+    let kind = if is_debt { risk::Kind::Debt } else { risk::Kind::of_payee(payee) };
+    let paid = |source| Outgoing::new(Payee::of(payee), amount, kind, source, present.transfer());
+    from.map_or_else(
+        || paid(risk::Source::Balance),
+        |_| paid(risk::Source::Card).through_bank(customer, present),
+    )
 }

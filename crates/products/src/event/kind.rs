@@ -10,7 +10,7 @@ use super::charge::EventDetails;
 use super::closure::ClosureEvent;
 use super::credit::CreditEvent;
 use super::repayment::{Kind, State};
-use super::risk::Judged;
+use super::risk::{Judged, Reason, Verdict};
 use super::score::ScoreEvent;
 use super::service::ServiceEvent;
 use super::service_order::ServiceOrderEvent;
@@ -238,6 +238,13 @@ pub enum EventKind {
     /// A closed wallet's personal data was erased.
     AccountErased,
     Household(HouseholdEvent),
+    /// The rules have flagged a payment, or have stopped it with a stricter verdict.
+    Screened {
+        about: Judged,
+        verdict: Verdict,
+        reason: Reason,
+        amount: Amount,
+    },
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -55,3 +55,11 @@ pub(crate) fn has_limits(directory: &Directory, currency: Currency, now: Time) -
         || !directory.has(Feature::CurrencyLimits)
         || Scale::at(directory, currency, now).is_some()
 }
+
+/// An amount in the tables' own currency.
+#[inline]
+pub(crate) fn in_cny(directory: &Directory, minor: u64, currency: Currency, now: Time) -> u64 {
+    let Some(Scale(ppm)) = Scale::at(directory, currency, now) else { return minor };
+    let converted = u128::from(minor).saturating_mul(1_000_000).checked_div(ppm.into());
+    converted.and_then(|it| u64::try_from(it).ok()).unwrap_or(u64::MAX)
+}

@@ -10,7 +10,7 @@ const LAYERS: [&str; 13] = [
     "bank loan",
     "message tables",
     "event",
-    "bookmark endpoint envelope handle offer",
+    "bookmark endpoint envelope handle offer risk",
     "repayment",
     "customer",
     "merchant service",

@@ -46,7 +46,7 @@ const TYPES: &[(&str, &str)] = &[
         "repayment top_up withdrawal payment card_refund unasked unlisted clearing settlement",
         "created funding not_funded under_way paying done refunded",
     ),
-    ("risk", "allowed allowed_by_default challenged held"),
+    ("risk", "allowed allowed_by_default flagged challenged held denied"),
     (
         "score",
         "opened updated inputs_set zone_changed default_recorded complaint_recorded blacklisted incident_reversed \

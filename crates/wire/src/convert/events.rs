@@ -6,6 +6,7 @@ use ledger::{
     AccountId, Currency, Deferral, Event, EventId, EventPlace, HoldChange, JournalKind, codec,
 };
 use products::repayment::{Kind, State};
+use products::risk::Verdict;
 use products::{EventKind, Judged, WholeEvent};
 
 use super::answers::timestamp;
@@ -186,6 +187,15 @@ fn with_details(
             let amount = amount.and_then(|amount| money(amount.minor()));
             v1::Event { subject: judged(about, account), amount, ..shown }
         }
+        EventKind::Screened { about, verdict, reason, amount } => {
+            let reason = if verdict > Verdict::Flag { reason.name() } else { "" }.to_owned();
+            v1::Event {
+                subject: judged(about, account),
+                amount: money(amount.minor()),
+                reason,
+                ..shown
+            }
+        }
         EventKind::LimitSet { limit } => {
             v1::Event { subject: account_name(account), amount: money(limit), ..shown }
         }
@@ -244,8 +254,12 @@ pub(super) fn word(event_kind: &EventKind) -> Cow<'static, str> {
         EventKind::OfferExpired { .. } => "offer.expired",
         EventKind::RiskAllowed { is_default: false, .. } => "risk.allowed",
         EventKind::RiskAllowed { is_default: true, .. } => "risk.allowed_by_default",
-        EventKind::RiskDeferred { deferral: Deferral::Challenge, .. } => "risk.challenged",
-        EventKind::RiskDeferred { deferral: Deferral::Review, .. } => "risk.held",
+        EventKind::RiskDeferred { deferral: Deferral::Challenge, .. }
+        | EventKind::Screened { verdict: Verdict::Challenge, .. } => "risk.challenged",
+        EventKind::RiskDeferred { deferral: Deferral::Review, .. }
+        | EventKind::Screened { verdict: Verdict::Hold, .. } => "risk.held",
+        EventKind::Screened { verdict: Verdict::Deny, .. } => "risk.denied",
+        EventKind::Screened { verdict: Verdict::Allow | Verdict::Flag, .. } => "risk.flagged",
         EventKind::EnvelopePaid { .. } => "envelope.paid",
         EventKind::EnvelopeOpened { .. } => "envelope.opened",
         EventKind::CardBound { .. } => "card.bound",

@@ -2,6 +2,7 @@
 
 use ledger::{Account, Child, Deferral, FreezeOrder, RiskRecord, Time};
 use products::customer::Password;
+use products::risk::Verdict;
 use products::{EventKind, Judged};
 
 use super::answers::timestamp;
@@ -28,6 +29,7 @@ pub fn freeze_order(order: &FreezeOrder) -> v1::FreezeOrder {
 /// One of an account's risk decisions. `None` if a newer release wrote it.
 #[must_use]
 pub fn risk_decision(account: &Account, record: &Child) -> Option<v1::RiskDecision> {
+    let mut reason = "";
     let (verdict, about, amount) = match RiskRecord::read(&record.value)? {
         RiskRecord::Denied(key) => ("denied", Judged::Request(key), None),
         RiskRecord::Event(event) => match EventKind::read(&event) {
@@ -38,11 +40,22 @@ pub fn risk_decision(account: &Account, record: &Child) -> Option<v1::RiskDecisi
                 Deferral::Challenge => ("challenged", about, amount),
                 Deferral::Review => ("held", about, amount),
             },
+            Some(EventKind::Screened { about, verdict, reason: why, amount }) => {
+                reason = why.name();
+                let verdict = match verdict {
+                    Verdict::Allow | Verdict::Flag => return None,
+                    Verdict::Challenge => "challenged",
+                    Verdict::Hold => "held",
+                    Verdict::Deny => "denied",
+                };
+                (verdict, about, Some(amount))
+            }
             Some(_) | None => return None,
         },
     };
     Some(v1::RiskDecision {
         verdict: verdict.to_owned(),
+        reason: reason.to_owned(),
         decide_time: Some(timestamp(record.sequence.at)),
         subject: judged(about, account.id),
         amount: amount.map(|amount| money(account.currency, amount.minor())),

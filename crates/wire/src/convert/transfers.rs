@@ -163,6 +163,16 @@ impl LegView {
         Self { payer, payee: booked.party(&booked.credit), is_payee_own, state, booked, place: 0 }
     }
 
+    #[must_use]
+    pub const fn money(&self) -> (ledger::Amount, Currency) {
+        (self.booked.amount, self.booked.currency)
+    }
+
+    #[must_use]
+    pub fn is_paid_by(&self, tenant: TenantId) -> bool {
+        self.booked.debit.owner() == Some(tenant)
+    }
+
     const fn between_system_accounts(self) -> Self {
         Self { payer: self.booked.debit.account, payee: self.booked.credit.account, ..self }
     }

@@ -1,6 +1,6 @@
 //! Which commands are privileged, and how the audit log describes them.
 
-use crate::directory::{Placement, TenantRecord};
+use crate::directory::{Placement, Reporter, TenantRecord};
 use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -114,6 +114,8 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::KeyIssuer(_)
         | Name::Restore
         | Name::EnvelopesMoved
+        | Name::RulePart(..)
+        | Name::FraudReport(_, Reporter::Customer, _)
         | Name::EarlierTenant(_) => return None,
         Name::RevokedKey(name, _) if *record != Record::Leaked => api_key(name, &Record::Gone),
         Name::ApiKey(name) | Name::RevokedKey(name, _) => api_key(name, record),
@@ -153,6 +155,9 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         Name::Biller(tenant, account) => {
             of_tenant(*tenant, format!("bills from {account} {permission}"))
         }
+        Name::RuleFile(tenant) | Name::RulesEnforced(tenant) | Name::FraudReport(tenant, ..) => {
+            of_tenant(*tenant, risk_change(record))
+        }
         Name::KeptMethods(tenant) => {
             of_tenant(*tenant, "earlier wallets keep their verification methods".to_owned())
         }
@@ -173,6 +178,20 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
 
 fn of_tenant(tenant: TenantId, detail: String) -> (TenantId, Privileged) {
     (tenant, AuditAction::Tenant.on(format!("tenants/{}", tenant.0), detail))
+}
+
+fn risk_change(record: &Record) -> String {
+    if let Record::RuleFile(file) = record {
+        format!("risk rules {:032x} published", file.digest)
+    } else if let Record::FraudReport(report) = record {
+        format!("{} to {} reported as fraud", report.transfer, report.payee)
+    } else if let Record::Withdrawn(transfer) = record {
+        format!("report of {transfer} withdrawn")
+    } else if *record == Record::Switch(true) {
+        "risk rules enforced".to_owned()
+    } else {
+        "risk rules limited to flags".to_owned()
+    }
 }
 
 fn fee_rate(record: &Record) -> String {

@@ -65,7 +65,11 @@ impl Ledger {
         }
         if let Some((payer, amount)) = &paid {
             let approval = self.approval_of(maker, payer.id);
-            self.approve_debit(payer, Debit::new(id.payee(), *amount), approval)?;
+            self.approve_debit(
+                payer,
+                Debit::new(id.payee(), *amount, Some(posted.transfer)),
+                approval,
+            )?;
         }
         Ok(Made { order, step, paid })
     }

@@ -68,7 +68,7 @@ impl Ledger {
             },
         )?;
         let debit = self.debited(payer, amount)?;
-        self.approve_debit(payer, Debit::new(credit, amount), approval)?;
+        self.approve_debit(payer, Debit::new(credit, amount, Some(transfer)), approval)?;
 
         self.keep_payer(payer.id, id);
         let remote = Remote { account: id.payee(), transfer: None };

@@ -98,7 +98,9 @@ impl Ledger {
         if let Some((Draw { payer, amount }, leg)) = movement.draw.zip(legs.first()) {
             let debit = Debit {
                 requested: movement.requested(amount),
-                ..Debit::new(order.id.payee(), amount)
+                // An order draws from a wallet without its own approval only to refund.
+                is_return: true,
+                ..Debit::new(order.id.payee(), amount, Some(transfer))
             };
             self.approve_debit(&leg.debit, debit, self.approval_of(order, payer))?;
         }

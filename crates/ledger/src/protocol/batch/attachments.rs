@@ -14,7 +14,7 @@ use crate::feature::{Feature, LEVEL_FIRST};
 use crate::model::annotation::Annotation;
 use crate::model::credential::CredentialKind;
 use crate::model::extended::extended;
-use crate::model::id::AccountId;
+use crate::model::id::{AccountId, OrderId};
 use crate::model::key::{Operation, ScopedKey};
 use crate::model::value_date::ValueDate;
 use crate::protocol::archive::OriginalLookup;
@@ -73,9 +73,12 @@ pub struct Attachments {
     pub checked_version: Option<u64>,
     /// The [order](crate::FreezeOrder) that a freeze places, or an unfreeze lifts. From feature level 6 on.
     pub freeze_reference: Option<String>,
+    /// The charges and offers that the request pays whose payee has been reported, with that payee. The payer's shard cannot read
+    /// them. From feature level 6 on.
+    pub reported_payees: Option<Vec<(OrderId, AccountId)>>,
 }
 
-extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature + checked_version + freeze_reference]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
+extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature + checked_version + freeze_reference + reported_payees]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
 
 impl Attachments {
     fn of_denial(&self) -> Self {
@@ -94,6 +97,9 @@ impl Attachments {
         }
         if self.freeze_reference.is_some() {
             return Feature::FreezeOrders.level();
+        }
+        if self.reported_payees.is_some() {
+            return Feature::RiskRules.level();
         }
         if self.signature.is_some() {
             return Feature::DeviceKeys.level();

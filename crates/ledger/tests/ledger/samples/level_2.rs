@@ -106,6 +106,7 @@ fn attached(command: Command) -> Command {
             signature: None,
             checked_version: None,
             freeze_reference: None,
+            reported_payees: None,
         };
     });
     request.command

@@ -67,7 +67,9 @@ impl Product for CreditLines {
                 }
                 draft.catch_up();
                 draft.use_consent(&action, encoded, present)?;
-                draft.ask_within_cap(action, present)?;
+                if let Err(why) = draft.ask_within_cap(action, present) {
+                    return draft.borrower.and_then(|it| it.into_stop()).ok_or(why);
+                }
             }
             Trigger::Due => _ = draft.advance(),
             // An empty message from the line to itself means that the wallet was closed.

@@ -234,13 +234,13 @@ impl Body {
         let wanted = Wanted { kind: Kind::Repayment, card, from, amount, currency: order.currency };
         // A rejected attempt must not count against any limit.
         let mut after = self.clone();
-        let Ok(making) = money::moves(&mut after, wanted, Origin::planned(id), order, present)
+        let Ok(effects) = money::moves(&mut after, wanted, Origin::planned(id), order, present)
         else {
             let event = self.retry_plan(present.now);
             return Some(self.step().report(event));
         };
         after.entry_mut(id)?.state = EntryState::UnderWay;
-        Some(after.step().with(Effect::Make(making)))
+        Some(after.step().with_all(effects))
     }
 
     /// Handles the rejection of the due entry. It is retried like an autopay, and reported once it

@@ -5,7 +5,7 @@
 //! bank's verdict. The log sees neither name nor code, only a [`CheckId`].
 
 use bincode::{Decode, Encode};
-use ledger::{Effect, Present, Rejection, Step, Time};
+use ledger::{Effect, Feature, Present, Rejection, Step, Time};
 
 use super::bind;
 use crate::customer::body::{Body, Card};
@@ -118,9 +118,9 @@ impl Body {
         mut self,
         check: CheckId,
         verdict: BankVerdict,
-        now: Time,
+        present: Present<'_>,
     ) -> Result<Step, Rejection> {
-        let pending = self.verification(now).filter(|pending| pending.has_counted(check));
+        let pending = self.verification(present.now).filter(|pending| pending.has_counted(check));
         let pending = pending.ok_or(Rejection::VerificationExpired)?.clone();
         let is_name = check == pending.reference;
         match verdict {
@@ -128,7 +128,7 @@ impl Body {
                 self.card_state.verification = Some(Verification { is_code_sent: true, ..pending });
                 Ok(self.step())
             }
-            BankVerdict::Match => self.bind_verified(pending.card),
+            BankVerdict::Match => self.bind_verified(pending.card, present),
             BankVerdict::Mismatch if is_name => Ok(self.abandon(Rejection::HolderNameMismatch)),
             BankVerdict::Mismatch => {
                 Err(Rejection::VerificationCodeWrong { left: pending.attempts_left().into() })
@@ -137,9 +137,12 @@ impl Body {
         }
     }
 
-    fn bind_verified(mut self, card: Card) -> Result<Step, Rejection> {
+    fn bind_verified(mut self, card: Card, present: Present<'_>) -> Result<Step, Rejection> {
         let id = card.id;
         bind(&mut self, card)?;
+        if present.has(Feature::RiskRules) {
+            self.profile.note_card(present.now);
+        }
         let state = &mut self.card_state;
         state.verification = None;
         if !state.verified.contains(&id) {

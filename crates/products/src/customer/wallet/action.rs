@@ -244,6 +244,7 @@ fn add_bound(body: &mut Body, payments: Vec<Authorized>) -> Result<(), Rejection
             body.card(card).ok_or(Rejection::CardNotFound)?;
         }
     }
+    body.answer_challenges(&payments);
     let authorized = &mut body.wallet.authorized;
     authorized.extend(payments);
     if authorized.len() > AUTHORIZED_MAX { Err(Rejection::TooManyAuthorizations) } else { Ok(()) }

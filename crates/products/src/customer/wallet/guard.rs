@@ -2,15 +2,17 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountKind, Amount, Debit, DebitId, Order, OrderId, Present, Rejection, Report, Time,
+    AccountKind, Amount, ApprovedDebit, Debit, DebitId, Order, OrderId, Present, RefusedDebit, Time,
 };
 
+use super::Outgoing;
 use crate::customer::Way;
 use crate::customer::body::{Body, encode};
 use crate::customer::counters::Committed;
 use crate::customer::owner::Others;
 use crate::message::consent::Payee;
 use crate::model::calendar::BusinessDate;
+use crate::risk::{Kind, Source};
 use crate::tables::Payments;
 
 /// Maximum remembered holds, and likewise cross-shard legs, per record. An older one that is
@@ -33,7 +35,7 @@ pub(crate) fn approve(
     record: &Order,
     debit: &Debit,
     present: Present<'_>,
-) -> Result<(Vec<u8>, Option<Report>), Rejection> {
+) -> Result<ApprovedDebit, RefusedDebit> {
     let Present { now, directory, .. } = present;
     let amount = requested(body, debit, now);
     Body::check_currency(record, present)?;
@@ -49,13 +51,27 @@ pub(crate) fn approve(
     }
     let others = Others::of(body.owner, record, present);
     let counted = body.count(BusinessDate::at(now), debit.amount.minor(), &limits, &others)?;
+    let flag = body.screen(&outgoing(debit, amount, present), &consent, record, present)?;
 
     let counted = body.counters.commit(counted);
     if let Some((id, until)) = debit.revocable {
         let debit = Revocable { id, until: until.plus_ms(GRACE_MS), counted };
         remember(&mut body.wallet.revocable, debit);
     }
-    Ok((encode(&*body), consent.event))
+    Ok(ApprovedDebit { body: encode(&*body), event: consent.event, flag })
+}
+
+fn outgoing(debit: &Debit, requested: Amount, present: Present<'_>) -> Outgoing {
+    let kind = if debit.is_return { Kind::Return } else { Kind::of_payee(debit.payee) };
+    let (payee, transfer) = (Payee::of(debit.payee), debit.transfer.unwrap_or(present.transfer()));
+    let outgoing = Outgoing {
+        requested,
+        ..Outgoing::new(payee, debit.amount, kind, Source::Balance, transfer)
+    };
+    match debit.revocable {
+        Some((DebitId::Hold(hold), _)) => outgoing.held(hold, debit.transfer),
+        Some((DebitId::Leg(..), _)) | None => outgoing,
+    }
 }
 
 pub(crate) fn release(record: &Order, debit: DebitId, minor: u64) -> Option<Vec<u8>> {
@@ -64,6 +80,9 @@ pub(crate) fn release(record: &Order, debit: DebitId, minor: u64) -> Option<Vec<
     let place = revocable.iter().rposition(|one| one.id == debit)?;
     let Revocable { counted, .. } = revocable.remove(place);
     body.counters.give_back(&counted, minor);
+    if matches!(debit, DebitId::Leg(..)) {
+        body.profile.retract(minor);
+    }
     Some(encode(&body))
 }
 

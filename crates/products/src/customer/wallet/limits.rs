@@ -63,6 +63,14 @@ impl Body {
         [(Count::TopUpsEver, ever), (Count::TopUpsYear, year)]
     }
 
+    /// Ends a payment that was under way. One that has moved no money leaves the counters and the profile.
+    pub(in crate::customer) fn end_counted(&mut self, counted: &Counted, has_moved: bool) {
+        self.counters.end(counted, has_moved);
+        if !has_moved && counted.is_spending() {
+            self.profile.retract(counted.minor);
+        }
+    }
+
     /// Counts card money that a failed payment left in a protected wallet: as a top-up if possible,
     /// and otherwise as spent. Returns the payment's note without the class limits, which are
     /// settled here.

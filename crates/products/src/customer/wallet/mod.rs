@@ -15,6 +15,7 @@ pub(crate) mod guard;
 mod limits;
 mod methods;
 mod scheduled;
+mod screening;
 mod state;
 
 pub use action::{Verification, WalletAction};
@@ -27,6 +28,7 @@ pub use device_keys::{CREDENTIAL_ID_BYTES_MAX, DEVICE_KEYS_MAX, Device, DeviceKe
 pub use limits::Allowance;
 pub(super) use methods::Methods;
 pub use scheduled::Scheduled;
+pub(super) use screening::{Outgoing, Stop, Stopped};
 pub(super) use state::{Consent, Wallet};
 
 pub use crate::event::wallet::WalletEvent;

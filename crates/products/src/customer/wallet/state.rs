@@ -9,10 +9,11 @@ use super::{Authorized, Scope, Standing};
 use crate::customer::body::Body;
 use crate::customer::counters::Cap;
 use crate::customer::{Count, Way};
-use crate::envelope::{self, Division};
+use crate::envelope::{self, Division, Share};
 use crate::event::wallet::WalletEvent;
-use crate::message::consent::{CreditTerms, Payee};
+use crate::message::consent::{AuthorizationId, CreditTerms, Method, Payee};
 use crate::message::household::LinkId;
+use crate::risk;
 
 /// The part of a customer's record that protects the wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -24,7 +25,6 @@ pub(in crate::customer) struct Wallet {
 }
 
 /// The owner's consent to one payment.
-#[derive(Default)]
 pub(in crate::customer) struct Consent {
     /// Whether the payer was verified for it.
     pub(in crate::customer) is_verified: bool,
@@ -32,14 +32,45 @@ pub(in crate::customer) struct Consent {
     pub(in crate::customer) limit: Option<Cap>,
     /// The event that reports which authorization was used.
     pub(in crate::customer) event: Option<Report>,
+    pub(in crate::customer) method: risk::Method,
+    /// The bound authorization that was used.
+    pub(in crate::customer) authorization: Option<AuthorizationId>,
+    /// When the device's key was enrolled, if one has approved it.
+    pub(in crate::customer) device_enrolled: Option<Time>,
 }
 
-/// The digest that an authorization must have, if the payee is an envelope for named receivers.
-fn named_receivers(payee: Payee, present: Present<'_>) -> Option<u128> {
+impl Default for Consent {
+    /// A consent that was given in advance.
+    fn default() -> Self {
+        Self {
+            is_verified: false,
+            limit: None,
+            event: None,
+            method: risk::Method::Automatic,
+            authorization: None,
+            device_enrolled: None,
+        }
+    }
+}
+
+impl From<Method> for risk::Method {
+    fn from(method: Method) -> Self {
+        match method {
+            Method::Password => Self::Password,
+            Method::OneTimeCode => Self::OneTimeCode,
+            Method::Face => Self::Face,
+            Method::Fingerprint => Self::Fingerprint,
+            Method::DeviceKey => Self::DeviceKey,
+        }
+    }
+}
+
+/// The shares of an envelope for named receivers, if the payee is one.
+pub(super) fn named_shares(payee: Payee, present: Present<'_>) -> Option<Vec<Share>> {
     let id = payee.envelope().filter(|_| present.has(Feature::AuthorizedReceivers))?;
     let body = envelope::Body::of(present.open_order(id)?);
     let Division::Directed(named) = body.envelope.division() else { return None };
-    Some(envelope::digest_of(named))
+    Some(named.clone())
 }
 
 impl Body {
@@ -72,25 +103,32 @@ impl Body {
         self.drop_expired(now);
         if let Some(key) = self.signer(present)? {
             let event = WalletEvent::Signed { key, payee, amount }.to(account);
-            return Ok(Consent { is_verified: true, limit: None, event });
+            let device_enrolled =
+                self.device_keys.iter().find(|it| it.id == key).map(|it| it.created);
+            let method = risk::Method::DeviceKey;
+            return Ok(Consent {
+                is_verified: true,
+                event,
+                method,
+                device_enrolled,
+                ..Consent::default()
+            });
         }
         let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
-        let receivers = named_receivers(payee, present);
-        // Newest first, because a payer who hits one method's limit verifies again with another.
-        let find = |payee| {
-            self.wallet.authorized.iter().rposition(|one| {
-                one.amount == amount
-                    && one.payee.receivers() == receivers
-                    && self.placed(one.payee.without_receivers(), present)
-                        == self.placed(payee, present)
-            })
-        };
-        let place = find(payee)
-            .or_else(|| find(payee.spare().filter(|_| present.has(Feature::MarkedPayments))?));
+        let place = self.find_authorized(payee, amount, present);
         let authorized = &mut self.wallet.authorized;
         if let Some(Authorized { id, method, .. }) = place.map(|place| authorized.remove(place)) {
             let limit = attested_limit(method, present.directory, currency, now);
-            return Ok(Consent { is_verified: true, limit, event: used(id, Some(method)) });
+            // An authorization does not say which key gave it, so the newest is assumed.
+            let key = self.device_keys.last().filter(|_| method == Method::DeviceKey);
+            return Ok(Consent {
+                is_verified: true,
+                limit,
+                event: used(id, Some(method)),
+                method: method.into(),
+                authorization: Some(id),
+                device_enrolled: key.map(|it| it.created),
+            });
         }
         if !present.is_protected(account) {
             let is_verified = way != Way::PaymentCode && self.use_password(now)?;
@@ -112,7 +150,33 @@ impl Body {
         let Standing { id, terms, .. } =
             *self.standing(now).find(covers).ok_or(Rejection::AuthorizationNeeded)?;
         let limit = Some((Count::Standing(id), (Limit::Day, terms.day_max.minor())));
-        Ok(Consent { is_verified: false, limit, event: used(id, None) })
+        Ok(Consent {
+            limit,
+            event: used(id, None),
+            method: risk::Method::Standing,
+            ..Consent::default()
+        })
+    }
+
+    /// The place of the bound authorization that a payment would use.
+    pub(super) fn find_authorized(
+        &self,
+        payee: Payee,
+        amount: Amount,
+        present: Present<'_>,
+    ) -> Option<usize> {
+        let receivers = named_shares(payee, present).map(|named| envelope::digest_of(&named));
+        // Newest first, because a payer who hits one method's limit verifies again with another.
+        let find = |payee| {
+            self.wallet.authorized.iter().rposition(|one| {
+                one.amount == amount
+                    && one.payee.receivers() == receivers
+                    && self.placed(one.payee.without_receivers(), present)
+                        == self.placed(payee, present)
+            })
+        };
+        find(payee)
+            .or_else(|| find(payee.spare().filter(|_| present.has(Feature::MarkedPayments))?))
     }
 
     /// The standing authorization that pays a link's bills.
@@ -132,9 +196,9 @@ impl Body {
             *self.mandate(link, now).ok_or(Rejection::AuthorizationNeeded)?;
         self.check_unlocked(now)?;
         Ok(Consent {
-            is_verified: false,
             limit: Some((Count::Bills(link), (Limit::Month, terms.payment_max.minor()))),
             event: WalletEvent::Used { id, method: None, payee, amount }.to(self.account),
+            ..Consent::default()
         })
     }
 
@@ -197,6 +261,7 @@ impl Body {
         wallet.revocable.retain(|one| now < one.until);
         self.drop_standing(|one| one.expires <= now);
         self.access.drop_expired(now);
+        self.drop_stops(now);
     }
 
     /// Removes standing authorizations with their counters.

@@ -74,7 +74,9 @@ fn card(card: &v1::Card) -> String {
     format!("{}  {brand} ·{last_four}, holder {verified}  {}", id(name), one_line(label))
 }
 
-fn decision(RiskDecision { verdict, decide_time, subject, amount }: &RiskDecision) -> String {
+fn decision(
+    RiskDecision { verdict, decide_time, subject, amount, reason }: &RiskDecision,
+) -> String {
     let (time, amount) = (when(decide_time.as_ref()), money(amount.as_ref()));
-    format!("{time}  {verdict:10}  {subject}  {amount}").trim_end().to_owned()
+    format!("{time}  {verdict:10}  {subject}  {amount}  {reason}").trim_end().to_owned()
 }

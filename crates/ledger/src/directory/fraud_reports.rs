@@ -1,0 +1,169 @@
+//! Each tenant's lists of reported payments. Every shard has the tenant's own, so a payment finds its payee there without a message.
+//!
+//! A list is a row of numbered places, each a record of the directory. A new report takes the place of one that has expired or was
+//! withdrawn, so a list leaves no tombstones behind, and needs no timer.
+
+use std::collections::BTreeSet;
+
+use crate::directory::Directory;
+use crate::ledger::Ledger;
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::risk::{FraudReport, Reporter};
+
+/// The places of one list: about 2 MB on each shard.
+pub const REPORTS_MAX: usize = 5_000;
+
+/// The places of all lists together.
+pub(super) const ALL_REPORTS_MAX: usize = 50_000;
+
+/// The most reports against one payee. Each payment to it reads them all.
+const PAYEE_REPORTS_MAX: usize = 64;
+
+/// The most reports of one customer that wait for the tenant.
+const WAITING_MAX: usize = 8;
+
+/// A bounded list of reports.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FraudReports {
+    places: Vec<Option<FraudReport>>,
+    /// Each report's payee, payer and place.
+    by_payee: BTreeSet<(AccountId, AccountId, u16)>,
+}
+
+impl FraudReports {
+    /// The reports that have not expired, with their places.
+    pub fn live(&self, now: Time) -> impl Iterator<Item = (u16, &FraudReport)> {
+        let places = (0..=u16::MAX).zip(&self.places);
+        places
+            .filter_map(move |(place, it)| Some((place, it.as_ref().filter(|it| it.is_live(now))?)))
+    }
+
+    /// The live reports against a payee. Those of one payer come together.
+    pub fn against(&self, payee: AccountId, now: Time) -> impl Iterator<Item = &FraudReport> {
+        let first = (payee, AccountId::from_u128(0), 0);
+        let places = self.by_payee.range(first..).take_while(move |(it, ..)| *it == payee);
+        places
+            .filter_map(|(.., place)| self.places.get(usize::from(*place))?.as_ref())
+            .filter(move |report| report.is_live(now))
+    }
+
+    /// Adds a tenant's report as the meta group would.
+    pub fn add(&mut self, report: FraudReport) {
+        if !self.has(&report) {
+            self.put(self.place_for(&report), Some(report));
+        }
+    }
+
+    pub(super) fn put(&mut self, place: u16, report: Option<FraudReport>) {
+        let count = self.places.len().max(usize::from(place).saturating_add(1));
+        self.places.resize(count, None);
+        let Some(stored) = self.places.get_mut(usize::from(place)) else { return };
+        if let Some(old) = std::mem::replace(stored, report) {
+            self.by_payee.remove(&(old.payee, old.payer, place));
+        }
+        self.by_payee.extend(report.map(|new| (new.payee, new.payer, place)));
+    }
+
+    pub(super) const fn place_count(&self) -> usize {
+        self.places.len()
+    }
+
+    fn has(&self, new: &FraudReport) -> bool {
+        self.against(new.payee, new.reported_at).any(|old| old.is_of_same_payment(new))
+    }
+
+    fn free_place(&self, now: Time) -> Option<u16> {
+        let unused = self.places.iter().position(|it| it.is_none_or(|it| !it.is_live(now)));
+        let place = unused.unwrap_or(self.places.len());
+        u16::try_from(place).ok().filter(|_| place < REPORTS_MAX)
+    }
+
+    /// At a bound, the oldest report gives way. A payer's own goes first, so that one payer cannot push out the others.
+    fn place_for(&self, new: &FraudReport) -> u16 {
+        let now = new.reported_at;
+        let is_crowded = self.against(new.payee, now).count() >= PAYEE_REPORTS_MAX;
+        let oldest = || {
+            let rivals = self.live(now).filter(|(_, old)| !is_crowded || old.payee == new.payee);
+            let is_own = |old: &FraudReport| is_crowded && old.payer == new.payer;
+            rivals.min_by_key(|(_, old)| (!is_own(old), old.reported_at)).map_or(0, |it| it.0)
+        };
+        self.free_place(now).filter(|_| !is_crowded).unwrap_or_else(oldest)
+    }
+}
+
+impl Directory {
+    /// `None` if the list has never had a report.
+    #[inline]
+    #[must_use]
+    pub fn fraud_reports(&self, tenant: TenantId, by: Reporter) -> Option<&FraudReports> {
+        self.reports.get(&(tenant, by))
+    }
+
+    /// Whether any tenant has ever reported a payment.
+    #[inline]
+    #[must_use]
+    pub fn has_fraud_reports(&self) -> bool {
+        self.reports.keys().any(|(_, by)| *by == Reporter::Tenant)
+    }
+}
+
+impl Ledger {
+    /// A tenant's report also settles the customer's. Repeating a report changes nothing.
+    pub(super) fn add_fraud_report(
+        &mut self,
+        tenant: TenantId,
+        by: Reporter,
+        report: &FraudReport,
+    ) -> Result<(), Rejection> {
+        let (new, empty) =
+            (FraudReport { reported_at: self.now, ..*report }, FraudReports::default());
+        let list = |by| self.directory.fraud_reports(tenant, by).unwrap_or(&empty);
+        if list(by).has(&new) || list(Reporter::Tenant).has(&new) {
+            return Ok(());
+        }
+        let place = match by {
+            Reporter::Tenant => list(by).place_for(&new),
+            Reporter::Customer => {
+                let waiting =
+                    list(by).live(self.now).filter(|(_, old)| old.payer == new.payer).count();
+                let place = list(by).free_place(self.now).filter(|_| waiting < WAITING_MAX);
+                place.ok_or(Rejection::TooManyFraudReports)?
+            }
+        };
+        let name = Name::FraudReport(tenant, by, place);
+        self.write_if_room(&name, &Record::FraudReport(Box::new(new)))?;
+        if by == Reporter::Tenant {
+            self.remove_fraud_reports(tenant, Reporter::Customer, |old| {
+                old.is_of_same_payment(&new)
+            });
+        }
+        Ok(())
+    }
+
+    pub(super) fn withdraw_fraud_reports(
+        &mut self,
+        tenant: TenantId,
+        transfer: TransferId,
+    ) -> Result<(), Rejection> {
+        let removed = [Reporter::Tenant, Reporter::Customer]
+            .map(|by| self.remove_fraud_reports(tenant, by, |old| old.transfer == transfer));
+        if removed.contains(&true) { Ok(()) } else { Err(Rejection::RecordNotFound) }
+    }
+
+    fn remove_fraud_reports(
+        &mut self,
+        tenant: TenantId,
+        by: Reporter,
+        is_removed: impl Fn(&FraudReport) -> bool,
+    ) -> bool {
+        let reports = self.directory.fraud_reports(tenant, by).into_iter();
+        let removed = reports.flat_map(|it| it.live(self.now)).filter(|(_, it)| is_removed(it));
+        let places: Vec<_> = removed.map(|(place, _)| place).collect();
+        for place in &places {
+            self.write_record(&Name::FraudReport(tenant, by, *place), &Record::Gone);
+        }
+        !places.is_empty()
+    }
+}

@@ -1,0 +1,307 @@
+//! Runs the tenant's [risk rules](crate::risk) on a payment that is authorized and within its limits, and applies their verdict.
+//!
+//! A scam's victim gives the password willingly. So only an authorization by password that comes *after* a challenge answers it:
+//! by then the wallet has shown its warning.
+//!
+//! Invariants:
+//! - A stopped payment uses up no authorization, and counts nowhere. The record only notes the [`Stop`].
+//! - No rule stops a debt's repayment, a return, or a payment for which no customer is present.
+
+use bincode::{Decode, Encode};
+use ledger::directory::Reporter;
+use ledger::{
+    AccountId, AccountKind, Amount, Effect, Feature, HoldId, Key, Order, OrderId, Posted, Present,
+    RefusedDebit, Rejection, RiskRecord, Step, Time, TransferId,
+};
+
+use super::Authorized;
+use super::state::{Consent, named_shares};
+use crate::customer::body::{Body, encode};
+use crate::event::EventKind;
+use crate::event::risk::Judged;
+use crate::message::consent::{AuthorizationId, Method, Payee};
+use crate::risk::{
+    self, Features, Finding, Kind, PayeeReports, Payment, Reason, Rules, Source, Verdict,
+};
+use crate::tables::in_cny;
+
+/// The stops that a record remembers. A retry of an older one is reported again.
+const STOPS_MAX: usize = 16;
+
+/// How long a stop is remembered after the payment's last attempt, and so how long a challenge can be answered: 15 minutes.
+const STOP_MS: u64 = 15 * 60 * 1_000;
+
+/// A payment to screen.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::customer) struct Outgoing {
+    pub(in crate::customer) payee: Payee,
+    pub(in crate::customer) amount: Amount,
+    /// The amount that its authorization names.
+    pub(in crate::customer) requested: Amount,
+    pub(in crate::customer) kind: Kind,
+    pub(in crate::customer) source: Source,
+    /// Its name, once it has paid.
+    pub(in crate::customer) about: Judged,
+    pub(in crate::customer) is_hold: bool,
+}
+
+impl Outgoing {
+    pub(in crate::customer) const fn new(
+        payee: Payee,
+        amount: Amount,
+        kind: Kind,
+        source: Source,
+        transfer: TransferId,
+    ) -> Self {
+        Self {
+            payee,
+            amount,
+            requested: amount,
+            kind,
+            source,
+            about: Judged::Transfer(transfer),
+            is_hold: false,
+        }
+    }
+
+    /// The same payment, named after the order that its step makes for a bank.
+    pub(in crate::customer) fn through_bank(self, record: &Order, present: Present<'_>) -> Self {
+        let posted = Posted { transfer: present.transfer(), at: present.now };
+        Self { about: Judged::Order(posted.made(AccountKind::Repayment, record.id.slot())), ..self }
+    }
+
+    /// The same payment as a hold. A held transaction keeps its own name.
+    pub(super) const fn held(self, hold: HoldId, transfer: Option<TransferId>) -> Self {
+        let about = if transfer.is_some() { self.about } else { Judged::Hold(hold) };
+        Self { about, is_hold: true, ..self }
+    }
+}
+
+/// A payment that a rule has stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(in crate::customer) struct Stop {
+    /// `None` for a leg of another shard's transaction.
+    key: Option<Key>,
+    amount: Amount,
+    verdict: Verdict,
+    until: Time,
+    /// The authorization that has answered its challenge.
+    answer: Option<AuthorizationId>,
+}
+
+/// A stop, before the record has noted it.
+#[derive(Debug)]
+pub(crate) struct Stopped {
+    why: Rejection,
+    stop: Stop,
+    /// The finding and the event.
+    effects: Vec<Effect>,
+}
+
+impl Stopped {
+    pub(in crate::customer) const fn why(&self) -> Rejection {
+        self.why
+    }
+
+    /// The step of `order`, which is the record or a credit line, in place of the payment.
+    pub(in crate::customer) fn into_step(self, order: &Order, record: &Order) -> Step {
+        let reject = Effect::Reject(self.why);
+        let noted = self.note(record);
+        if order.id == record.id {
+            return noted.with(reject);
+        }
+        let rewrite = noted.body.map(|body| Effect::Rewrite(record.id, body));
+        Step::unchanged(order).with_all(noted.effects).with(rewrite).with(reject)
+    }
+
+    /// A retry with the same verdict is not reported again.
+    fn note(self, record: &Order) -> Step {
+        let Self { stop, effects, .. } = self;
+        let mut body = Body::of(record);
+        body.drop_stops(stop.until.minus_ms(STOP_MS));
+        let count = body.stops.len();
+        body.stops.retain(|old| {
+            (old.key, old.amount, old.verdict) != (stop.key, stop.amount, stop.verdict)
+        });
+        let effects = if body.stops.len() == count { effects } else { Vec::new() };
+        if body.stops.len() >= STOPS_MAX {
+            body.stops.remove(0);
+        }
+        body.stops.push(stop);
+        Step { body: Some(encode(&body)), effects, ..Step::unchanged(record) }
+    }
+}
+
+impl From<Box<Stopped>> for RefusedDebit {
+    fn from(stopped: Box<Stopped>) -> Self {
+        Self { why: stopped.why, note: Some(Box::new(move |record: &Order| stopped.note(record))) }
+    }
+}
+
+impl Body {
+    /// Screens a payment, and adds it to the profile. Returns the effects that flag it, which are usually none.
+    pub(in crate::customer) fn screen(
+        &mut self,
+        outgoing: &Outgoing,
+        consent: &Consent,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Result<Vec<Effect>, Box<Stopped>> {
+        let wallet = present.account(self.account).filter(|it| it.protected);
+        let Some(wallet) = wallet.filter(|_| present.has(Feature::RiskRules)) else {
+            return Ok(Vec::new());
+        };
+        let (Present { now, directory, .. }, minor) = (present, outgoing.amount.minor());
+        let payment = Payment {
+            at: now,
+            minor,
+            currency: record.currency,
+            cny_minor: in_cny(directory, minor, record.currency, now),
+            kind: outgoing.kind,
+            source: outgoing.source,
+            method: consent.method,
+            wallet_opened: Some(wallet.opened_at),
+            device_enrolled: consent.device_enrolled,
+            payee: reports_against(outgoing.payee, record, present),
+        };
+        let features = Features::of(&payment, &self.profile);
+        let score = Rules::of(directory, record.tenant).score(&features);
+        let effects = if score.verdict.max(score.shadow_verdict) == Verdict::Allow {
+            Vec::new()
+        } else {
+            let can_stop = score.verdict > Verdict::Flag
+                && payment.can_be_stopped()
+                && directory.enforces_rules(record.tenant)
+                && !(score.verdict == Verdict::Challenge
+                    && self.use_answer(outgoing, consent, present));
+            self.apply_verdict(outgoing, &features, can_stop, record, present)?
+        };
+        if outgoing.is_hold {
+            self.profile.observe_hold(minor, now);
+        } else if outgoing.kind != Kind::TopUp {
+            self.profile.observe(minor, now);
+        }
+        Ok(effects)
+    }
+
+    #[cold]
+    fn apply_verdict(
+        &self,
+        outgoing: &Outgoing,
+        features: &Features,
+        is_stopped: bool,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Result<Vec<Effect>, Box<Stopped>> {
+        let rules = Rules::of(present.directory, record.tenant);
+        let (score, amount, key) = (rules.score(features), outgoing.amount, present.key());
+        let about = key.filter(|_| is_stopped).map_or(outgoing.about, Judged::Request);
+        let finding = Finding {
+            payer: self.account,
+            payee: account_of(outgoing.payee),
+            about,
+            amount,
+            currency: record.currency,
+            verdict: score.verdict,
+            is_stopped,
+            points: score.points,
+            shadow_verdict: score.shadow_verdict,
+            rules: rules
+                .matched(&score)
+                .map(|(name, is_shadow)| (name.to_owned(), is_shadow))
+                .collect(),
+        };
+        let mut effects = vec![Effect::Child(Finding::parent(record.tenant), finding.encode())];
+        if !is_stopped {
+            let flagged = EventKind::Screened {
+                about,
+                verdict: Verdict::Flag,
+                reason: Reason::Other,
+                amount,
+            };
+            effects.extend(
+                flagged
+                    .to(self.account)
+                    .filter(|_| score.verdict > Verdict::Allow)
+                    .map(Effect::Report),
+            );
+            return Ok(effects);
+        }
+        let verdict = score.verdict;
+        let event = EventKind::Screened { about, verdict, reason: rules.reason(features), amount };
+        let decisions = RiskRecord::parent(self.account.to_u128());
+        effects.push(Effect::Child(decisions, RiskRecord::Event(event.encode()).to_bytes()));
+        effects.extend(event.to(self.account).map(Effect::Report));
+        let why = match verdict {
+            Verdict::Challenge => Rejection::RiskChallenged,
+            Verdict::Hold => Rejection::RiskHeld,
+            Verdict::Allow | Verdict::Flag | Verdict::Deny => Rejection::RiskDenied,
+        };
+        let until = present.now.plus_ms(STOP_MS);
+        let stop = Stop { key, amount: outgoing.requested, verdict, until, answer: None };
+        Err(Box::new(Stopped { why, stop, effects }))
+    }
+
+    /// Lets a new authorization by password answer the challenges of its amounts. It then replaces the authorizations that were
+    /// challenged, so that the customer's two confirmations pay once.
+    pub(super) fn answer_challenges(&mut self, new: &[Authorized]) {
+        let mut answers = None;
+        for stop in self
+            .stops
+            .iter_mut()
+            .filter(|it| it.verdict == Verdict::Challenge && it.answer.is_none())
+        {
+            let answer =
+                new.iter().find(|it| it.method == Method::Password && it.amount == stop.amount);
+            stop.answer = answer.map(|it| it.id);
+            answers = answers.or(stop.answer);
+        }
+        for new in new.iter().filter(|_| answers.is_some()) {
+            let authorized = &mut self.wallet.authorized;
+            let is_replaced = |old: &Authorized| (old.payee, old.amount) == (new.payee, new.amount);
+            if let Some(place) = authorized.iter().rposition(is_replaced) {
+                authorized.remove(place);
+            }
+        }
+    }
+
+    /// Whether the payment has an authorization that answers a challenge. A signed payment has not used one yet, and does so here.
+    fn use_answer(&mut self, outgoing: &Outgoing, consent: &Consent, present: Present<'_>) -> bool {
+        let is_answer = |id| self.stops.iter().any(|stop| stop.answer == Some(id));
+        if consent.authorization.is_some() {
+            return consent.method == risk::Method::Password
+                && consent.authorization.is_some_and(is_answer);
+        }
+        let place = self.find_authorized(outgoing.payee, outgoing.requested, present);
+        let place = place
+            .filter(|place| self.wallet.authorized.get(*place).is_some_and(|it| is_answer(it.id)));
+        place.map(|place| self.wallet.authorized.remove(place)).is_some()
+    }
+
+    /// An answered stop stays as long as its answer may.
+    pub(super) fn drop_stops(&mut self, now: Time) {
+        self.stops.retain(|stop| {
+            now < stop.until.plus_ms(stop.answer.map_or(0, |_| super::AUTHORIZED_MS_MAX))
+        });
+    }
+}
+
+fn account_of(payee: Payee) -> Option<AccountId> {
+    if let Payee::Account(id) = payee.without_credit() { Some(id) } else { None }
+}
+
+/// The reports against a payee. For an envelope with named receivers, those against the most reported one.
+fn reports_against(payee: Payee, record: &Order, present: Present<'_>) -> PayeeReports {
+    let reports = present.directory.fraud_reports(record.tenant, Reporter::Tenant);
+    let Some((reports, id)) = reports.zip(account_of(payee)) else {
+        return PayeeReports::default();
+    };
+    let against = |account| PayeeReports::of(reports, account, present.now);
+    let Some(order) = OrderId::of_payee(id) else { return against(id) };
+    let named = named_shares(payee, present).into_iter().flatten().map(|share| share.receiver);
+    named
+        .chain(present.reported_payee(order))
+        .map(against)
+        .max_by_key(|it| it.payers)
+        .unwrap_or_default()
+}
