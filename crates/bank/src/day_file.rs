@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const FILE_BYTES_MAX: usize = 256 << 20;
+pub const FILE_BYTES_MAX: usize = 256 << 20;
 
 /// About as many as fit with paycore's references. A payment takes some 200 bytes in memory however short its line is, so this keeps a
 /// file below ten times [`FILE_BYTES_MAX`].
@@ -17,31 +17,31 @@ const LINES_MAX: usize = 6_000_000;
 const LINE_BYTES_MAX: usize = 1_024;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct DayFile {
+pub struct DayFile {
     /// Payments by reference.
-    pub(super) payments: BTreeMap<String, Listed>,
+    pub payments: BTreeMap<String, Listed>,
     /// References that are listed more than once.
-    pub(super) repeated: BTreeSet<String>,
-    pub(super) through_ms: u64,
+    pub repeated: BTreeSet<String>,
+    pub through_ms: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Listed {
-    pub(super) amount_minor: u64,
+pub struct Listed {
+    pub amount_minor: u64,
     /// An ISO 4217 code.
-    pub(super) currency: String,
+    pub currency: String,
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {why}")]
-pub(super) struct Unreadable {
+pub struct Unreadable {
     line: usize,
     why: &'static str,
 }
 
 impl DayFile {
     /// Parses a daily file, which may begin with a header.
-    pub(super) fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
+    pub fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
         scan(bytes, LINES_MAX, |_, _, _| {})?;
         let (mut payments, mut repeated) = (BTreeMap::new(), BTreeSet::new());
         let through_ms = scan(bytes, LINES_MAX, |reference, amount_minor, currency| {

@@ -22,6 +22,7 @@ pub mod sim;
 
 pub use cards::card_banks;
 pub use clock::Clock;
+pub use day_file::{DayFile, FILE_BYTES_MAX, Listed, Unreadable};
 pub use external_calls::Banks;
 pub use reconcile::{Difference, DifferenceKind, Reconciled, Reconciler};
 pub use signature::Secret;

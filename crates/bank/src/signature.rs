@@ -87,6 +87,12 @@ impl Secret {
         })
     }
 
+    /// The MAC of any parts, for a check that makes wrong signatures too.
+    #[must_use]
+    pub fn mac_of(&self, parts: &[&[u8]]) -> String {
+        hex::encode(self.mac(parts).finalize().into_bytes())
+    }
+
     /// A keyed hash of `of`, which reveals nothing without the secret.
     pub(super) fn name(&self, of: &[u8]) -> String {
         hex::encode(self.mac(&[b"name", of]).finalize().into_bytes()).chars().take(24).collect()

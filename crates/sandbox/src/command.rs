@@ -13,6 +13,7 @@ use reqwest::Url;
 use serde_json::{Value, json};
 use tokio::signal::unix::{SignalKind, signal};
 
+use crate::adapter;
 use crate::exam::{self, SCENARIO_COUNT};
 use crate::keys::Keys;
 use crate::receiver::{Receiver, ReceiverFault};
@@ -20,7 +21,7 @@ use crate::report::{Report, Row};
 use crate::scenarios::SCENARIOS;
 use crate::session::Session;
 
-/// Test your webhook receiver or your client with abnormal payment scenarios
+/// Test your webhook receiver, your client or your bank adapter with abnormal payment scenarios
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -45,6 +46,14 @@ enum Command {
     /// that survives its restarts in PAYCORE_EXAM_STATE. Exits with 1 if the program fails a scenario.
     #[command(after_help = "Example:\n  paycore sandbox exam -- python3 pay.py")]
     Exam(Exam),
+    /// Test that a bank adapter pays once, refuses what it must, and can recover a restored cluster's payments
+    ///
+    /// It needs no cluster, and uses cluster names of its own. It pays a few minor units to and from a test card, so
+    /// connect the adapter to your bank's test system. Exits with 1 if the adapter fails a scenario.
+    #[command(
+        after_help = "Example:\n  paycore sandbox adapter http://127.0.0.1:7300 --secret bank.secret"
+    )]
+    Adapter(Box<adapter::Args>),
 }
 
 #[derive(Debug, clap::Args)]
@@ -115,6 +124,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Keys(file) => screen.show(&Keys::read_or_create(&file.secret)?),
         Command::Run(run) => until_interrupted(Box::pin(play(run, screen))),
+        Command::Adapter(args) => until_interrupted(Box::pin(adapter::examine(args, screen))),
         Command::Exam(Exam { only, serial, program }) => {
             until_interrupted(Box::pin(exam::play(program, only, *serial, screen)))
         }
@@ -174,7 +184,7 @@ async fn play(run: &Run, screen: &Screen) -> Result<(), Failure> {
         session.reset().await.map_err(stopped)?;
     }
     session.cluster.cli("audit").await.map_err(stopped)?;
-    let report = Report::new(rows);
+    let report = Report::new("receiver", rows);
     screen.show(&report)?;
     report.verdict()
 }

@@ -1,5 +1,5 @@
 //! Plays abnormal payment scenarios against a merchant's code: its client in the `exam` module, and its webhook receiver
-//! in the others.
+//! in the others. The `adapter` module examines a bank adapter, and needs no cluster.
 //!
 //! ```text
 //! scenario ──HTTP API──▶ disposable cluster ──▶ tap ──▶ simulated bank
@@ -11,6 +11,7 @@
 //! Each webhook first stops at a *tap*, a recording proxy. That lets a scenario lose, repeat,
 //! reorder or forge it, and ties every response of the receiver to one scenario.
 
+mod adapter;
 mod api;
 mod cluster;
 mod command;

@@ -10,9 +10,11 @@ use crate::receiver::ReceiverFault;
 #[serde(tag = "result", content = "detail", rename_all = "snake_case")]
 pub(crate) enum Outcome {
     Passed,
-    /// The receiver answered wrongly. A scenario ends at its first such call.
+    /// Nothing was wrong, but not all could be tried.
+    Partial(String),
+    /// The program under test answered wrongly. A scenario ends at its first such call.
     Failed(String),
-    /// The scenario could not be played. This says nothing about the receiver.
+    /// The scenario could not be played. This says nothing about that program.
     Error(String),
 }
 
@@ -45,6 +47,7 @@ impl Show for Row {
         let Self { number, name, outcome, calls, ms } = self;
         let (result, detail) = match outcome {
             Outcome::Passed => (paint.good("passed"), None),
+            Outcome::Partial(why) => (paint.warn("partly"), Some(why)),
             Outcome::Failed(why) => (paint.bad("FAILED"), Some(why)),
             Outcome::Error(why) => (paint.warn("ERROR "), Some(why)),
         };
@@ -63,22 +66,25 @@ struct Summary {
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
+    /// What was tested, such as `receiver`.
+    #[serde(skip)]
+    subject: &'static str,
     scenarios: Vec<Row>,
     summary: Summary,
 }
 
 impl Report {
-    pub(crate) fn new(scenarios: Vec<Row>) -> Self {
+    pub(crate) fn new(subject: &'static str, scenarios: Vec<Row>) -> Self {
         let outcomes = || scenarios.iter().map(|row| &row.outcome);
         let summary = Summary {
             passed: outcomes().filter(|outcome| matches!(outcome, Outcome::Passed)).count(),
             calls: scenarios.iter().map(|row| row.calls).sum(),
             failures: outcomes().filter(|outcome| matches!(outcome, Outcome::Failed(_))).count(),
         };
-        Self { scenarios, summary }
+        Self { subject, scenarios, summary }
     }
 
-    /// The command's failure, unless every scenario passed.
+    /// The command's failure, if a scenario has failed or could not be played.
     pub(crate) fn verdict(&self) -> Result<(), Failure> {
         let check = |verdict, what: &str, is_wanted: fn(&Outcome) -> bool| {
             let rows = self.scenarios.iter().filter(|row| is_wanted(&row.outcome));
@@ -88,7 +94,8 @@ impl Report {
             }
             Err(Failure::verdict(verdict, format!("{what} {}", names.join(", "))))
         };
-        check(Verdict::Violated, "the receiver failed", |it| matches!(it, Outcome::Failed(_)))?;
+        let failed = format!("the {} failed", self.subject);
+        check(Verdict::Violated, &failed, |it| matches!(it, Outcome::Failed(_)))?;
         check(Verdict::Crashed, "the sandbox could not play", |it| matches!(it, Outcome::Error(_)))
     }
 }
@@ -98,6 +105,6 @@ impl Show for Report {
     fn text(&self, paint: Paint) -> String {
         let Summary { passed, calls, failures } = self.summary;
         let score = paint.bold(&format!("{passed} of {} passed", self.scenarios.len()));
-        format!("\n{score}; {failures} of {calls} calls to the receiver failed")
+        format!("\n{score}; {failures} of {calls} calls to the {} failed", self.subject)
     }
 }

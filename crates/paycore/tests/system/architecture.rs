@@ -39,7 +39,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("export", "client ledger objects wire"),
     ("wechatpay", "app client products wire"),
     ("launcher", ""),
-    ("sandbox", "access app client launcher wire"),
+    ("sandbox", "access app bank client launcher wire"),
     (
         "cli",
         "access app bank bank-files books client consensus export import ledger objects products spreadsheet storage transcode wire",

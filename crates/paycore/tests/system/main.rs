@@ -4,6 +4,7 @@
 // The SDK's example names it so.
 extern crate client as paycore_client;
 
+mod adapter_check;
 mod allowed_hosts;
 mod amounts;
 mod annotations;
