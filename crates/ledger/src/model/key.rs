@@ -44,6 +44,7 @@ impl Key {
     }
 
     /// The timestamp of a UUIDv7 key.
+    #[inline]
     #[must_use]
     pub fn time(self) -> Option<Time> {
         let is_v7 = self.0 & VERSION_MASK == 7 << VERSION_SHIFT;

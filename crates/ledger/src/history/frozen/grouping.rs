@@ -30,6 +30,7 @@ pub(super) const PAGE_RECORDS: usize = 256;
 pub(super) struct Halves([u64; 2]);
 
 impl Halves {
+    #[inline]
     pub(super) fn of(bits: u128) -> Self {
         let half = |bits: u128| u64::try_from(bits & u128::from(u64::MAX)).expect("64 bits fit");
         Self([half(bits), half(bits >> 64)])

@@ -277,6 +277,9 @@ impl History {
     /// Converts a number across all chunks into a chunk and a number within it.
     #[inline(always)]
     fn chunk_with(&self, mut number: usize, len: impl Fn(&Chunk) -> usize) -> (&Chunk, usize) {
+        if let [only] = self.chunks.as_slice() {
+            return (only, number);
+        }
         for chunk in &self.chunks {
             match number.checked_sub(len(chunk)) {
                 Some(later) => number = later,

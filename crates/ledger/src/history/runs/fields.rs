@@ -7,6 +7,10 @@ use crate::codec::{self, SHORT_SPACE, Short};
 /// Appends a number, seven bits to a byte.
 #[inline(always)]
 pub(super) fn put_number(mut number: u64, to: &mut Short<'_>) {
+    // Most positions and amounts take two bytes, and a loop for them costs twice as much.
+    if (0x80..0x4000).contains(&number) {
+        return to.put([number.to_le_bytes()[0] | 0x80, (number >> 7).to_le_bytes()[0]]);
+    }
     while number >= 0x80 {
         to.put([number.to_le_bytes()[0] | 0x80]);
         number >>= 7;
