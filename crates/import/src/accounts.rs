@@ -71,36 +71,6 @@ impl Import {
         Ok(found.await?.into_iter().collect())
     }
 
-    /// Stops if a cell names an existing account, but the map would derive another one from it.
-    pub(super) async fn check_suspects(
-        &self,
-        history: &impl History,
-        plan: &Plan,
-        exempt: &Accounts,
-    ) -> Result<(), Failure> {
-        let accounts = plan.accounts.iter().filter(|(id, _)| !exempt.contains_key(id));
-        let suspects = accounts.filter_map(|(_, account)| {
-            let Origin::Suspect(cell) = &account.origin else { return None };
-            Some((account.row, account.section, cell))
-        });
-        let found = all(suspects
-            .map(async |suspect| Ok(self.resolve(history, suspect.2).await?.map(|_| suspect))))
-        .await?;
-        let Some((row, _, cell)) = found.iter().flatten().min() else { return Ok(()) };
-        let sections = ["payer", "payee"]
-            .into_iter()
-            .filter(|section| found.iter().flatten().any(|one| one.1 == *section));
-        let sections = sections.collect::<Vec<_>>().join("] and [");
-        let cause = format!(
-            "`{}` is the id or alias of an account, but the map would open a new account for it; nothing was paid",
-            shown(cell)
-        );
-        let remedy = format!(
-            "to use existing accounts, set `existing = true` under [{sections}] in the map; to open new ones, set `existing = false`"
-        );
-        Err(self.source.error_at(*row, cause, remedy))
-    }
-
     async fn resolve(
         &self,
         history: &impl History,

@@ -77,10 +77,11 @@ pub trait History {
     /// Filters the accounts down to those that exist and belong to the tenant.
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
 
-    /// The debits in the next page of the payer's statement.
-    async fn debits(
+    /// The debits or the credits in the next page of an account's statement.
+    async fn payments(
         &self,
-        payer: AccountId,
+        account: AccountId,
+        side: v1::Side,
         period: Period,
         cursor: &mut Cursor,
     ) -> Result<Vec<PastPayment>, Failure>;
@@ -174,14 +175,15 @@ impl History for ClusterHistory<'_> {
         Ok(owned)
     }
 
-    async fn debits(
+    async fn payments(
         &self,
-        payer: AccountId,
+        account: AccountId,
+        side: v1::Side,
         Period { since, until }: Period,
         cursor: &mut Cursor,
     ) -> Result<Vec<PastPayment>, Failure> {
         let request = v1::ListPostingsRequest {
-            parent: payer.to_string(),
+            parent: account.to_string(),
             page_size: i32::MAX,
             page_token: std::mem::take(&mut cursor.token),
             since_time: since.map(wire::convert::timestamp),
@@ -189,7 +191,7 @@ impl History for ClusterHistory<'_> {
             ..Default::default()
         };
         let page = match self.retry(|| self.client.page(request.clone())).await {
-            // An unknown or inaccessible payer is reported later, with its payments.
+            // An unknown or inaccessible account is reported later, with its payments.
             Err(Error::Rejected { .. } | Error::Refused { .. })
                 if request.page_token.is_empty() =>
             {
@@ -199,7 +201,7 @@ impl History for ClusterHistory<'_> {
         };
         cursor.is_at_end = page.next_page_token.is_empty();
         cursor.token = page.next_page_token;
-        Ok(cursor.scan.payments(page.postings, v1::Side::Debit))
+        Ok(cursor.scan.payments(page.postings, side))
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {

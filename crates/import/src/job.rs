@@ -174,7 +174,7 @@ impl Import {
             {
                 plan.reread(&table, record, *payment)?;
             }
-            plan.add(record, payment, self.job.aliases.as_ref())
+            plan.add(record, payment)
         })?;
         self.check_names_in_file(&plan)?;
         self.check_identities_in_file(&mut plan)?;

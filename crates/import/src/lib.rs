@@ -6,7 +6,7 @@
 //! 1. `job` reads the `map` and the file into a `plan`, whose rows wait in a `spool` on disk. Names are hashed with a `salt`.
 //! 2. `resume` recognises a run that began under the `released` rules, and keeps them for it.
 //! 3. `accounts` finds the accounts that the rows mean, and `overlap` stops if an earlier import (`run_log`) paid some rows.
-//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `payers`, `moved`, `label`, `repeats`, `unrecorded`, `recent` and
+//!    `encoding`, `keying`, `spelling`, `rounding`, `identities`, `payers`, `moved`, `label`, `repeats`, `unrecorded`, `earlier`, `recent` and
 //!    `copies` stop if a paid row may have a new key. Other runs of the same payers wait for their `turn`.
 //! 4. `run` opens the accounts and makes the `payments`, in batches that `settle` repeats until every outcome is known.
 //!    Rows with `dates` are first put into `replay_order`. Rejected rows get new keys for their `retries`.
@@ -23,6 +23,7 @@ pub mod alias_trail;
 mod annotation;
 mod copies;
 mod dates;
+mod earlier;
 mod encoding;
 mod gatherer;
 pub mod history;

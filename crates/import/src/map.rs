@@ -299,8 +299,13 @@ impl Map {
             }
             Ok(template)
         };
-        let party = |section, account: &str, owner: Option<&str>, existing| {
-            let is_existing = existing == Some(true);
+        let party = |section, account: &str, owner: Option<&str>, existing: Option<bool>| {
+            // Nothing tells a mistyped id from a new person's name, so a map must ask for new accounts.
+            let is_existing = existing.ok_or_else(|| {
+                format!(
+                    "`{section}.existing` is missing; write true if the file has ids or aliases, or false to open an account for each new name"
+                )
+            })?;
             Ok::<_, String>(Party {
                 section,
                 account: template(&format!("{section}.account"), account, is_existing)?,
@@ -309,7 +314,7 @@ impl Map {
                     owner.unwrap_or(account),
                     is_existing,
                 )?,
-                existing,
+                is_existing,
             })
         };
         let (Self { payment, payer, payee, .. }, currency) = (self, self.currency()?);

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
-use app::context::Aliases;
 use app::exit::Failure;
 use ledger::{AMOUNT_MAX, AccountId, Amount, Currency};
 use sha2::{Digest, Sha256};
@@ -75,8 +74,6 @@ pub(super) enum Origin {
     Existing,
     /// The id is a hash of the name.
     Derived,
-    /// Derived, although this cell looks like an id or an alias.
-    Suspect(String),
 }
 
 impl Plan {
@@ -109,7 +106,6 @@ impl Plan {
         &mut self,
         record: &Record,
         payment: Result<Payment, BadRow>,
-        aliases: Option<&Aliases>,
     ) -> Result<(), Failure> {
         if self.accounts.len() > ACCOUNTS_MAX || self.row_count() == ROWS_MAX {
             let cause =
@@ -134,7 +130,7 @@ impl Plan {
         {
             let account = self.accounts.entry(id).or_insert_with(|| {
                 let plain = self.reading.plain_accounts(party, record).unwrap_or([id; 2]);
-                NamedAccount::new(party, record, plain, aliases)
+                NamedAccount::new(party, record, plain)
             });
             account.pays = account.pays.saturating_add(pays);
         }
@@ -190,22 +186,8 @@ impl NamedAccount {
         std::iter::once(owned).chain((unowned != owned).then_some(unowned))
     }
 
-    fn new(
-        party: &Party,
-        record: &Record,
-        plain: [AccountId; 2],
-        aliases: Option<&Aliases>,
-    ) -> Self {
-        let is_account = |text: &&str| {
-            text.trim_start_matches("accounts/").starts_with("acc_")
-                || aliases.is_some_and(|aliases| aliases.contains(text))
-        };
-        let mut cells = party.account.columns().flat_map(|column| record.text(column));
-        let origin = match (party.existing, cells.find(is_account)) {
-            (Some(true), _) => Origin::Existing,
-            (None, Some(cell)) => Origin::Suspect(cell.to_owned()),
-            _ => Origin::Derived,
-        };
+    fn new(party: &Party, record: &Record, plain: [AccountId; 2]) -> Self {
+        let origin = if party.is_existing { Origin::Existing } else { Origin::Derived };
         Self {
             name: party.account.name(record),
             plain,

@@ -5,7 +5,6 @@
 
 use std::io::{BufRead, Read};
 
-use app::context::Aliases;
 use app::exit::Failure;
 use ledger::Amount;
 use rust_decimal::Decimal;
@@ -27,11 +26,7 @@ pub(super) struct Released {
 }
 
 /// `None` if the first release found no payment in this file.
-pub(super) fn read(
-    source: &Source<'_>,
-    map: &Map,
-    aliases: Option<&Aliases>,
-) -> Result<Option<Released>, Failure> {
+pub(super) fn read(source: &Source<'_>, map: &Map) -> Result<Option<Released>, Failure> {
     let parser = csv_core::ReaderBuilder::new()
         .delimiter(map.file.delimiter.byte())
         .quoting(map.file.quotes)
@@ -40,9 +35,7 @@ pub(super) fn read(
     let mut lines = Lines { reader: source.read()?, parser, dialect: map.file, line: 0 };
     let mut next = || lines.next_record().map_err(|why| Failure::io(source, &why));
     let titles = if map.file.header { next()?.unwrap_or_default().cells } else { Vec::new() };
-    let is_released = |reading: &Reading| {
-        reading.payer.existing != Some(true) && reading.payee.existing != Some(true)
-    };
+    let is_released = |reading: &Reading| !reading.payer.is_existing && !reading.payee.is_existing;
     // A memo that these rules cannot read must not hide the run that the release began.
     let map = map.without_annotation();
     let Some(reading) = map.bind(&titles).ok().filter(is_released) else { return Ok(None) };
@@ -55,7 +48,7 @@ pub(super) fn read(
         if map.has_identity() && record.cells.iter().any(|cell| names_a_total(cell)) {
             total_row = Some(record.row);
         }
-        plan.add(&record, payment(&record, &plan.reading), aliases)?;
+        plan.add(&record, payment(&record, &plan.reading))?;
     }
     Ok((plan.rows.count() > 0).then_some(Released { plan, wide_row, total_row }))
 }

@@ -17,6 +17,7 @@ use app::exit::Failure;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Time, ValueDate};
 use wire::convert::repeats::{PastPayment, RECENT_MS};
+use wire::proto::v1::Side;
 
 use super::accounts::Accounts;
 use super::job::{Import, OnPaid};
@@ -31,8 +32,8 @@ use crate::history::{Cursor, History, Outcome, Period, all};
 /// Debits, or rejected rows, that are compared in memory.
 pub(super) const COMPARED_MAX: usize = 800_000;
 
-/// Payers whose statements are read at once.
-const PAYERS_AT_ONCE: usize = 64;
+/// Accounts whose statements are read at once.
+const ACCOUNTS_AT_ONCE: usize = 64;
 
 /// The most pages of one payer's statement, of 1,000 postings each. They take some minutes.
 const PAGES_MAX: usize = 10_000;
@@ -77,7 +78,18 @@ impl Seen {
         matches!(self.state, State::Paid { .. })
     }
 
-    fn may_be(&self, debit: &PastPayment) -> bool {
+    /// Its line and content, if its key is unused.
+    pub(super) fn unsent(&self) -> Option<(u64, Content)> {
+        (self.state == State::Unsent).then_some((self.line, self.content))
+    }
+
+    /// Its content and the time of its payment, if it is paid.
+    pub(super) const fn paid(&self) -> Option<(Content, Time)> {
+        let State::Paid { at_ms } = self.state else { return None };
+        Some((self.content, Time(at_ms)))
+    }
+
+    pub(super) fn may_be(&self, debit: &PastPayment) -> bool {
         self.value_date.zip(debit.value_date).is_none_or(|(own, other)| own == other)
     }
 }
@@ -299,21 +311,32 @@ pub(super) async fn debits_of(
     history: &impl History,
     payers: &[AccountId],
     period: Period,
+    keeps: impl AsyncFnMut(&PastPayment) -> Result<bool, Failure>,
+) -> Result<HashMap<Content, Vec<PastPayment>>, Failure> {
+    payments_of(history, payers, Side::Debit, period, keeps).await
+}
+
+/// Like [`debits_of`], for either side. Each content begins with the account whose statement has it.
+pub(super) async fn payments_of(
+    history: &impl History,
+    accounts: &[AccountId],
+    side: Side,
+    period: Period,
     mut keeps: impl AsyncFnMut(&PastPayment) -> Result<bool, Failure>,
 ) -> Result<HashMap<Content, Vec<PastPayment>>, Failure> {
     let mut count = 0_usize;
     let mut found: HashMap<Content, Vec<PastPayment>> = HashMap::new();
-    for payers in payers.chunks(PAYERS_AT_ONCE) {
-        let newest = all(payers.iter().map(async |payer| {
+    for accounts in accounts.chunks(ACCOUNTS_AT_ONCE) {
+        let newest = all(accounts.iter().map(async |account| {
             let mut cursor = Cursor::default();
-            Ok((history.debits(*payer, period, &mut cursor).await?, cursor))
+            Ok((history.payments(*account, side, period, &mut cursor).await?, cursor))
         }));
-        for (&payer, (mut page, mut cursor)) in payers.iter().zip(newest.await?) {
+        for (&account, (mut page, mut cursor)) in accounts.iter().zip(newest.await?) {
             for pages in 1.. {
-                for debit in page {
-                    if keeps(&debit).await? {
+                for paid in page {
+                    if keeps(&paid).await? {
                         count = count.saturating_add(1);
-                        found.entry((payer, debit.counter, debit.minor)).or_default().push(debit);
+                        found.entry((account, paid.counter, paid.minor)).or_default().push(paid);
                     }
                 }
                 if count > COMPARED_MAX || pages > PAGES_MAX {
@@ -322,7 +345,7 @@ pub(super) async fn debits_of(
                 if cursor.is_at_end {
                     break;
                 }
-                page = history.debits(payer, period, &mut cursor).await?;
+                page = history.payments(account, side, period, &mut cursor).await?;
             }
         }
     }

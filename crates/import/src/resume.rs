@@ -48,7 +48,7 @@ impl Import {
         let before = self.modified();
         let keys = self.salted_keys(history).await?;
         self.earlier_encodings = encoding::earlier(history, &keys).await?;
-        let released = released::read(&self.source, &self.map, self.job.aliases.as_ref())?;
+        let released = released::read(&self.source, &self.map)?;
         let mut current = if released.is_some() { self.read() } else { Ok(self.read()?) };
         self.check_unmodified(before)?;
         let recorded =
@@ -94,8 +94,9 @@ impl Import {
         if !is_accepted {
             self.check_new_keying(history, &mut run).await?;
         }
-        if !is_unchanged {
-            self.check_names(history, &mut run, is_begun).await?;
+        if !is_unchanged && !self.map.exact_names {
+            self.check_new_names(history, &mut run).await?;
+            self.check_rounding(history, &mut run).await?;
         }
         self.check_rows(cluster, &mut run, patience, recorded.is_some(), is_unchanged).await?;
         self.claim_rows(history, &mut run.plan, is_begun || is_unchanged).await?;
@@ -164,29 +165,13 @@ impl Import {
     ) -> Result<(Accounts, Accounts), Failure> {
         let existing = self.find_existing(history, plan).await?;
         plan.resolve(&existing)?;
-        if plan.reading.payer.existing == Some(true) {
+        if plan.reading.payer.is_existing {
             // An id and an alias can resolve to the same payer.
             self.check_identities_in_file(plan)?;
         }
         let mut accounts = find_derived(history, plan).await?;
         accounts.extend(existing.values().map(|id| (*id, *id)));
         Ok((accounts, existing))
-    }
-
-    async fn check_names(
-        &self,
-        history: &impl History,
-        run: &mut Admitted,
-        is_begun: bool,
-    ) -> Result<(), Failure> {
-        let none = Accounts::new();
-        self.check_suspects(history, &run.plan, if is_begun { &run.accounts } else { &none })
-            .await?;
-        if !self.map.exact_names {
-            self.check_new_names(history, run).await?;
-            self.check_rounding(history, run).await?;
-        }
-        Ok(())
     }
 
     /// Compares the rows with those that were paid. `is_recorded` is true if this same file was imported before.
@@ -220,6 +205,9 @@ impl Import {
         self.check_repeats(history, run, is_unchanged).await?;
         self.check_payers(history, run).await?;
         self.check_unrecorded(history, run, is_unchanged).await?;
+        if !is_unchanged {
+            Box::pin(self.check_earlier(history, run)).await?;
+        }
         // This comes last, because it lets every later run retry the rejected identities.
         if self.retries_identities() {
             self.check_overlap(history, run, is_recorded).await?;
@@ -235,13 +223,14 @@ impl Import {
         fingerprint: &str,
         is_unchanged: bool,
     ) -> Result<(), Failure> {
+        let trace = run.trace(history).await?;
         RunLog::new(history, run.keys.run_log()).append(&self.batch).await?;
         self.record_batch(history, &run.keys).await?;
         if !is_unchanged {
             spelling::record(history, run).await?;
             rounding::record(history, run).await?;
             payers::record(history, run).await?;
-            history.write(&run.keys.bookmark("traced", ""), "").await?;
+            history.write(&run.keys.bookmark("traced", ""), trace).await?;
         }
         // A `--pay-again` run that is repeated without its label must not look like a finished
         // replay.

@@ -35,8 +35,8 @@ pub(super) struct Party {
     pub(super) section: &'static str,
     pub(super) account: Template,
     pub(super) owner: Template,
-    /// The map's `existing` setting.
-    pub(super) existing: Option<bool>,
+    /// Whether its names are ids and aliases.
+    pub(super) is_existing: bool,
 }
 
 /// One payment, made once in each period.
@@ -173,7 +173,7 @@ impl Reading {
     }
 
     fn derive(&self, party: &Party, name: &str, owner: &str) -> AccountId {
-        if party.existing == Some(true) {
+        if party.is_existing {
             return account_id("", name, owner);
         }
         account_id(&format!("{}{}", self.namespace, self.salt), name, owner)

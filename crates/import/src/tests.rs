@@ -34,9 +34,11 @@ amount = { at = 4 }
 amount = "amount"
 [payer]
 account = "acc:{payer}"
+existing = false
 opening = "covers-all"
 [payee]
 account = "shop:{payee}"
+existing = false
 "#;
 
 fn quiet() -> Screen {

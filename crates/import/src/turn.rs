@@ -25,7 +25,7 @@ impl Import {
         run: &mut Admitted,
         patience: &RetryDeadline,
     ) -> Result<(), Failure> {
-        if self.means_repeats() || run.plan.reading.payer.existing != Some(true) {
+        if self.means_repeats() || !run.plan.reading.payer.is_existing {
             return Ok(());
         }
         let payers = run.plan.rows.read()?.map(|row| row.map(|row| row.payer));

@@ -18,7 +18,7 @@ pub struct Options {
     /// Decimal mark of the amounts [default: detected]
     #[arg(long, value_enum, value_name = "MARK")]
     pub decimal: Option<DecimalMark>,
-    /// Sheet of an .xlsx workbook [default: the only visible sheet with data]
+    /// Sheet of an .xlsx workbook. Required if several visible sheets have data
     #[arg(long, value_name = "NAME")]
     pub sheet: Option<String>,
     /// Whether the last row is the total of the others [default: detected]

@@ -78,7 +78,8 @@ pub struct Topology {
     #[schema(default = default_spread_delay_s)]
     spread_leaders_after_s: u32,
     /// Offset from UTC at which business days end, from `-12:00` to `+14:00`; it cannot change after the cluster is
-    /// created. A new cluster must set it, unless every address is on loopback. Otherwise it is `+08:00` if unset.
+    /// created. A new cluster does not start without it. Only a test cluster, with every address on loopback, and one from an
+    /// earlier release may omit it, and have `+08:00`.
     #[serde(default)]
     day_offset: Option<String>,
     /// The nodes, which store the ledger. A cluster has 1 to 128.

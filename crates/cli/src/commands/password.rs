@@ -29,6 +29,8 @@ enum Command {
 }
 
 /// Set or remove a password of 6 to 64 bytes
+///
+/// A change also ends the wallet's sessions, device keys, authorizations, card autopays and plans.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore password set acc_lin --change")]
 struct Set {
@@ -38,8 +40,7 @@ struct Set {
     /// Read the current password first, then the new one
     #[arg(long)]
     change: bool,
-    /// Replace or remove a password without the current one. That also ends the wallet's sessions, device keys, authorizations,
-    /// card autopays and plans. Operators only
+    /// Replace or remove a password without the current one. Operators only
     #[arg(long, conflicts_with = "change")]
     reset: bool,
     /// Remove the password, and read no new one

@@ -180,9 +180,10 @@ impl History for Bank {
         Ok(accounts.iter().copied().filter(|id| self.posted(*id).is_some()).collect())
     }
 
-    async fn debits(
+    async fn payments(
         &self,
-        payer: AccountId,
+        account: AccountId,
+        side: wire::proto::v1::Side,
         Period { since, until }: Period,
         cursor: &mut Cursor,
     ) -> Result<Vec<PastPayment>, Failure> {
@@ -190,9 +191,10 @@ impl History for Bank {
             return Ok(Vec::new());
         }
         cursor.is_at_end = true;
-        let mut postings = self.ledger.borrow().postings(&payer, None, usize::MAX);
+        let mut postings = self.ledger.borrow().postings(&account, None, usize::MAX);
         postings.retain(|it| Some(it.at) >= since && until.is_none_or(|until| it.at < until));
-        let debits = postings.iter().filter(|it| !it.key.is_credit()).map(|it| PastPayment {
+        postings.retain(|it| it.key.is_credit() == (side == wire::proto::v1::Side::Credit));
+        let payments = postings.iter().map(|it| PastPayment {
             transfer: String::new(),
             counter: it.counter,
             minor: it.amount,
@@ -200,7 +202,7 @@ impl History for Bank {
             value_date: None,
             batch: String::new(),
         });
-        Ok(debits.collect())
+        Ok(payments.collect())
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {

@@ -10,8 +10,8 @@ const MAP: &str = r#"
 namespace = "t"
 currency = "CNY"
 payment = { amount = "amount" }
-payer = { account = "{from}", opening = "100.00" }
-payee = { account = "{to}" }
+payer = { account = "{from}", existing = false, opening = "100.00" }
+payee = { account = "{to}", existing = false }
 "#;
 
 /// The key under which the release paid 5.00 to 谢强.

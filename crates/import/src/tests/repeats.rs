@@ -185,3 +185,15 @@ async fn the_first_file_after_an_upgrade_is_compared_with_all_earlier_payments()
     assert!(why.contains("first run with this release"), "{why}");
     assert_eq!(import(&bank, &map, "3/1/2026,1,s1,5.00\n4/2/2026,1,s1,5.00\n").await, Ok(1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_later_file_is_compared_with_what_an_earlier_release_paid() {
+    let (bank, map) = (Bank::reliable(), with_identity());
+    assert_eq!(import(&bank, &map, "A-1,1,s1,5.00\n").await, Ok(1));
+    bank.forget(&["import/traced/", "import/identity/", "import/payers/"]);
+    assert_eq!(import(&bank, &map, "B-1,1,s2,6.00\n").await, Ok(1));
+    let why = import(&bank, &map, "renumbered,1,s1,5.00\n").await.unwrap_err();
+    assert!(why.contains("an earlier release made"), "{why}");
+    // What this release has paid is known by its identity.
+    assert_eq!(import(&bank, &map, "B-2,1,s2,6.00\n").await, Ok(1));
+}

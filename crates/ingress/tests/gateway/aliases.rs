@@ -140,3 +140,36 @@ async fn the_sdk_pays_once_from_an_alias_that_it_has_looked_up() {
     }
     assert_eq!(cluster.balance(&wang), 8);
 }
+
+#[tokio::test]
+async fn a_batch_pays_once_from_more_moved_aliases_than_one_call_can_name() {
+    let mut cluster = Cluster::start().await;
+    let (old, new) = (cluster.wallet("old", 100).await, cluster.wallet("new", 100).await);
+    let id = |name: &str| wire::convert::account_id("name", name).unwrap();
+    let price = client::Money::minor(1, client::Currency::CNY).unwrap();
+    let sdk = client::Client::connect(format!("http://{}", cluster.address)).await.unwrap();
+    let (payer, mut pairs, mut batch) = (id(&cluster.wallet("firm", 100).await), vec![], vec![]);
+    for number in 0..wire::convert::HEADER_ALIASES_MAX {
+        let payee = id(&cluster.wallet(&format!("payee-{number}"), 0).await);
+        pairs.push((format!("acc_payee-{number}"), payee));
+        batch.push(client::Request::transfer(payer, payee, price));
+    }
+    let invoice =
+        |from: &str| client::Request::transfer(id(from), payer, price).with_key("invoice");
+    sdk.send(&invoice(&old)).await.unwrap();
+    let mut http = Http::connect(&cluster.http).await;
+    let to = |account: &str| json!({ "alias": "acc_lin", "account": account });
+    assert_eq!(http.post("/v1/aliases", "first", &to(&old)).await.status, 201);
+    assert_eq!(http.post("/v1/aliases/acc_lin:delete", "delete", &json!({})).await.status, 200);
+    assert_eq!(http.post("/v1/aliases", "second", &to(&new)).await.status, 201);
+
+    // The moved alias comes after as many others as a call can name.
+    pairs.push(("acc_lin".to_owned(), id(&new)));
+    batch.push(invoice(&new));
+    let sdk = sdk.with_aliases(pairs.iter().map(|(alias, id)| (alias.as_str(), *id)));
+    let replays = sdk.send_batch(&batch).await.into_iter().map(|it| it.unwrap().replayed);
+    assert_eq!(replays.enumerate().filter(|(_, it)| *it).collect::<Vec<_>>(), [(64, true)]);
+    let refused = sdk.session().send(&[invoice(&new)]).await.unwrap_err();
+    assert_eq!(refused.code(), Some("INVALID_FIELD"));
+    assert_eq!(cluster.balance(&new), 100);
+}

@@ -180,7 +180,7 @@ fn payroll_and_import_lines_carry_a_batch_that_no_retry_depends_on() {
     assert!(answer.contains(r#""replayed":true"#), "{answer}");
 
     let map = "namespace = 'n'\ncurrency = 'CNY'\npayment = { amount = 'amount' }\n\
-               payer = { account = '{id}', opening = '9' }\n\
+               payer = { account = '{id}', existing = false, opening = '9' }\n\
                payee = { account = '{account}', existing = true }";
     write("map.toml", map);
     assert_eq!(cluster.json("import in.csv --map map.toml")["posted"], 1);

@@ -24,6 +24,17 @@ fn a_quote_has_its_periods_and_both_annual_rates() {
 }
 
 #[test]
+fn an_odd_first_period_counts_by_its_days() {
+    let rate = |due: &str| {
+        let terms =
+            "--principal 1000 --periods 1 --model flat-fee --fee-rate 1% --start 2027-03-01";
+        quote(&format!("{terms} --first-due {due}"))["apr_simple_percent"].clone()
+    };
+    // 1% for 15 days, where a month has 365 / 12 of them: 12 × (1.01 ^ (365 / 12 / 15) − 1).
+    assert_eq!([rate("2027-04-01"), rate("2027-03-16")], ["12.00", "24.46"]);
+}
+
+#[test]
 fn a_quote_rounds_as_a_product_does() {
     let plan = quote("--principal 1.00 --periods 1 --model flat-fee --fee-rate 2.5%");
     assert_eq!(plan["total"]["fee"]["amount"], 2);

@@ -31,9 +31,11 @@ currency = "CNY"
 amount = "amount"
 [payer]
 account = "{from}"
+existing = false
 opening = "90000000.00"
 [payee]
 account = "{to}"
+existing = false
 "#;
 
 const IMPORT: &str = "import in.csv --map map.toml";

@@ -74,6 +74,7 @@ mod restored_access;
 mod restricted;
 mod risk;
 mod rotation;
+mod safe_defaults;
 mod sandbox;
 mod scaling;
 mod scores;

@@ -279,7 +279,10 @@ fn unclaimed_money(run: &Run) {
         );
         let sent = run.done(&format!("envelope send {sender} --total 1.00 --shares 1"));
         run.refused(&format!("account close {sender}"), &["offers that it has sent"]);
-        run.done(&format!("envelope claim {} {gone}", sent["envelope"].as_str().unwrap()));
+        run.done(&format!(
+            "envelope claim {} {gone} --skip-receiver-check",
+            sent["envelope"].as_str().unwrap()
+        ));
     }
     let list = || run.done("unclaimed list")["unclaimed"].as_array().cloned();
     let all = until("all of it is listed", || list().filter(|all| all.len() == 6));

@@ -45,7 +45,10 @@ fn marked_files(path: &Path) -> Vec<PathBuf> {
 #[ignore = "slow; run by `make full`"]
 fn a_day_after_an_erasure_no_file_has_the_data() {
     let builder = Cluster::builder().nodes(3).shards(2).groups(2);
-    let mut cluster = builder.config("[test_clock]\nstart = '2027-01-15'\n").start();
+    let mut cluster = builder
+        .config("[test_clock]\nstart = '2027-01-15'\n[passwords]\nsecret = 'secret'\n")
+        .secret("secret")
+        .start();
     let is_clean = |cluster: &Cluster, id| {
         cluster.metric(&format!("n{id}"), "paycore_erasure_pending_seconds") == [0.0]
     };

@@ -179,6 +179,8 @@ fn an_operator_ends_what_a_silent_bank_does_not() {
     let (code, _, err) = give_up();
     assert!(code == 3 && err.contains("BANK_MAY_STILL_PAY"), "{err}");
     assert_eq!(cluster.json(&format!("repayment show {paid}"))["state"], "under way");
+    let (code, _, err) = cluster.run(&format!("repayment resolve {paid} --paid --funding"));
+    assert!(code != 0 && err.contains("no card funds this repayment"), "{code}: {err}");
     let resolved = cluster.json(&format!("repayment resolve {paid} --paid"));
     assert_eq!(resolved["state"], "done");
     until("the cut-off has passed", || (give_up().0 == 0).then_some(()));

@@ -576,12 +576,14 @@ fn an_authorization_from_before_the_raise_pays_one_envelope_on_its_senders_shard
 }
 
 #[test]
-fn a_reset_of_the_password_ends_and_reports_the_cards_schedules() {
+fn a_new_password_ends_and_reports_the_cards_schedules() {
     let entries = vec![(start().plus_ms(HOUR_MS), minor(UNITS))];
     let plan = NewPlan { card: CardId(2), from: None, currency: CNY, entries };
     for (level, old, new, ended) in [
         (LEVEL_5, None, WRONG, 0),
-        (LEVEL_MAX, Some(RIGHT), WRONG, 0),
+        (LEVEL_5, Some(RIGHT), WRONG, 0),
+        (LEVEL_MAX, Some(RIGHT), RIGHT, 0),
+        (LEVEL_MAX, Some(RIGHT), WRONG, 2),
         (LEVEL_MAX, None, RIGHT, 0),
         (LEVEL_MAX, None, WRONG, 2),
     ] {

@@ -91,6 +91,7 @@ impl<'a> Checks<'a> {
         }
         if !self.asked.allow_repeats {
             self.check_statements(&plan, &journal, &replies).await?;
+            Box::pin(self.check_unrecorded(&plan, &journal, &replies)).await?;
         }
         Ok((plan, journal))
     }

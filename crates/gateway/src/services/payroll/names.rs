@@ -1,14 +1,18 @@
 //! Catches a batch or an id in another spelling, and a batch from another payer. Each gives a row a new key.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use ledger::{BATCH_KEY, Time};
+use prost_types::Timestamp;
 use sha2::{Digest, Sha256};
 use tonic::Status;
 use wire::convert::repeats::RECENT_MS;
-use wire::convert::{Refusal, invalid, read_time};
+use wire::convert::{Refusal, invalid, read_time, timestamp, transfer_name};
+use wire::proto::v1;
 
 use super::checks::Checks;
-use super::plan::Plan;
+use super::journal::Journal;
+use super::plan::{Plan, Replies, posted};
 use crate::api::refused;
 
 impl Checks<'_> {
@@ -82,6 +86,64 @@ impl Checks<'_> {
             payment.counter
         );
         Err(refused(Refusal::field(format!("rows[{place}].account"), why)))
+    }
+
+    /// Release 0.5.0 recorded neither a program's rows nor who paid a batch name. But its payments have that name.
+    pub(super) async fn check_unrecorded(
+        &self,
+        plan: &Plan,
+        journal: &Journal,
+        replies: &Replies,
+    ) -> Result<(), Status> {
+        let name = self.payers_name("first");
+        let until = self.api.bookmark(self.grant.tenant, &name, self.deadline).await?.create_time;
+        let Some(since) = self.first_payment(until).await? else { return Ok(()) };
+        let received = self.received(&self.unpaid(plan), since).await?;
+        if received.is_too_long {
+            return Err(self.too_busy());
+        }
+        let own: BTreeSet<_> =
+            replies.values().filter_map(posted).map(|it| transfer_name(it.transfer)).collect();
+        let until = until.as_ref().and_then(read_time);
+        let mut alike = received.payments.iter().filter(|(_, payment)| {
+            payment.batch == self.asked.batch
+                && !own.contains(&payment.transfer)
+                && until.is_none_or(|until| payment.at < until)
+        });
+        let Some((place, payment)) = alike.next() else { return Ok(()) };
+        self.check_unchanged(journal).await?;
+        let why = format!(
+            "a batch of this name paid the row from {} at {}; to finish it, use that payer and its ids; for other payments, use another batch",
+            payment.counter,
+            timestamp(payment.at)
+        );
+        Err(refused(Refusal::field(format!("rows[{place}].account"), why)))
+    }
+
+    /// The time of the tenant's first payment with the batch's name, if it is before `until`.
+    async fn first_payment(&self, until: Option<Timestamp>) -> Result<Option<Time>, Status> {
+        let mut query = v1::ListQuery {
+            page_size: 1,
+            until_time: until,
+            oldest_first: true,
+            ..Default::default()
+        };
+        loop {
+            let transfers = self.api.reads.transfers(self.grant.tenant, self.deadline);
+            let request = v1::ListTransfersRequest {
+                query: Some(query.clone()),
+                metadata: [(BATCH_KEY.to_owned(), self.asked.batch.clone())].into(),
+                ..Default::default()
+            };
+            let page = transfers.list(self.grant.context(), &request).await?;
+            if !page.transfers.is_empty() || page.next_page_token.is_empty() {
+                return Ok(page
+                    .transfers
+                    .first()
+                    .and_then(|it| read_time(it.create_time.as_ref()?)));
+            }
+            query.page_token = page.next_page_token;
+        }
     }
 
     fn spelling_name(&self) -> String {

@@ -39,7 +39,7 @@ pub(super) async fn waive_verification(client: &Client) -> anyhow::Result<()> {
 
 pub(super) async fn open(customers: &Customers) -> anyhow::Result<()> {
     let (client, price) = (&customers.client, fen(100)?);
-    // A payment within a slot counts as one between an owner's own accounts, so each wallet needs a shop in another.
+    // A payment within a slot has the ledger read both owners, so each wallet gets a shop in another.
     let [shop, other_shop] = [0, 1].map(|slot| AccountId::in_slot(SHOP_ID, Slot::of(slot)));
     for shop in [shop, other_shop] {
         client.send(&Request::open_account(price.currency).with_account(shop)).await?;

@@ -19,8 +19,8 @@ currency = "CNY"
 file = { delimiter = "tab", header = false }
 columns = { payer = { at = 1 }, payee = { at = 2 }, amount = { at = 3 } }
 payment = { amount = "amount", decimals = 2 }
-payer = { account = "payer:{payer}", opening = "covers-all" }
-payee = { account = "payee:{payee}" }
+payer = { account = "payer:{payer}", existing = false, opening = "covers-all" }
+payee = { account = "payee:{payee}", existing = false }
 "#;
 
 #[test]
@@ -103,7 +103,7 @@ fn envelopes_and_offers(cli: &mut Recorder) {
     let offer = cli.get("offer", "offer send acc_lin acc_wang 2.00 --currency CNY");
     cli.run(&format!("offer accept {offer} acc_wang"));
     // A share claimed for a closed account becomes unclaimed funds.
-    cli.run(&format!("envelope claim {envelope} acc_gone"));
+    cli.run(&format!("envelope claim {envelope} acc_gone --skip-receiver-check"));
     let listed = cli.wait("unclaimed list", |list| any_has(&list["unclaimed"], "name"));
     let name = listed["unclaimed"][0]["name"].as_str().unwrap();
     cli.run(&format!("unclaimed release {name} acc_lin"));

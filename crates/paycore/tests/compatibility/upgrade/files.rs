@@ -9,7 +9,7 @@ const MAP: &str = r#"
 namespace = "levels"
 currency = "CNY"
 payment = { amount = "amount" }
-payer = { account = "{id}", opening = "100" }
+payer = { account = "{id}", existing = false, opening = "100" }
 payee = { account = "{account}", existing = false }
 "#;
 

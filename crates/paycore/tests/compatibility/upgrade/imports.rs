@@ -13,6 +13,11 @@ payee = { account = "{to}" }
 amount = "amount"
 "#;
 
+/// Today's form of a map. The first release does not know the key that it adds.
+fn opening_accounts(map: &str) -> String {
+    map.replace("{ account =", "{ existing = false, account =")
+}
+
 /// The first is clean. A new import would refuse each of the others, or read it differently.
 const FILES: [&str; 6] = [
     "1,till,ann,5\n\n2,till,ann,.5",
@@ -36,7 +41,9 @@ fn an_import_of_the_released_binary_is_replayed_and_continued() {
         let mut released = Command::new(released_binary());
         released.env_clear().env("HOME", home).current_dir(home).args(words.split(' '));
         assert!(released.output().unwrap().status.success(), "{rows}");
-        let summary = cluster.json(&format!("{words} --periods 2"));
+        let map = opening_accounts(&std::fs::read_to_string(home.join("map.toml")).unwrap());
+        std::fs::write(home.join("new.toml"), map).unwrap();
+        let summary = cluster.json(&format!("{words} --periods 2").replace("map.toml", "new.toml"));
         ["replayed", "posted", "accounts_opened"].map(|field| summary[field].as_u64().unwrap())
     };
     cluster.json("tenants put 8 --label other");
@@ -66,7 +73,7 @@ fn the_released_reading_does_not_pay_a_changed_file() {
     cluster.introduced();
     let home = cluster.home.path();
     let map = format!("namespace = \"n\"{MAP}identity = \"{{no}}\"");
-    std::fs::write(home.join("map.toml"), map).unwrap();
+    std::fs::write(home.join("map.toml"), &map).unwrap();
     let import = |rows: &str| {
         std::fs::write(home.join("in.csv"), format!("no,from,to,amount\n{rows}\n")).unwrap();
         format!("import in.csv --map map.toml -e {}", cluster.endpoint)
@@ -74,6 +81,7 @@ fn the_released_reading_does_not_pay_a_changed_file() {
     let mut released = Command::new(released_binary());
     released.env_clear().env("HOME", home).current_dir(home);
     assert!(released.args(import("1 ,till,ann,5").split(' ')).output().unwrap().status.success());
+    std::fs::write(home.join("map.toml"), opening_accounts(&map)).unwrap();
     cluster.json(&import("2 ,till,bo,7"));
     for added in ["2 ,till,bo,7", "3,till,合计,5", "Total,till,ann,5"] {
         let (code, _, err) = cluster.run(&import(&format!("1 ,till,ann,5\n{added}")));

@@ -240,16 +240,21 @@ fn report_of(count: usize) -> Duration {
     let aged = total(|it| it.current_minor + it.overdue_1_to_30_minor + it.overdue_31_to_60_minor);
     assert_eq!(aged, total(|it| it.outstanding_minor));
 
+    // The SDK pages by itself. A caller that names no page size gets the whole report too.
+    let whole = get(&scene.cluster.http, "/v1/credit-portfolio").unwrap().1;
+    let whole: Value = serde_json::from_str(&whole).unwrap();
+    let lines = whole["data"].as_array().unwrap().iter().map(|row| row["lines"].as_i64().unwrap());
+    assert_eq!(lines.sum::<i64>(), total(|it| it.lines), "{whole}");
     let first = runtime.block_on(client.portfolio_page(&ListQuery::default().limit(7))).unwrap();
     assert_eq!(first.items.iter().map(|row| row.lines).sum::<i64>(), 7);
     assert!(first.next_cursor.is_some());
     time
 }
 
-/// `PAYCORE_PORTFOLIO_LINES=10000,100000` also checks that ten times the lines take at most twelve times as long.
+/// The lines are more than a default page. `PAYCORE_PORTFOLIO_LINES=10000,100000` also checks that ten times the lines take at most twelve times as long.
 #[test]
 fn the_portfolio_adds_up_to_the_audit() {
-    let sizes = std::env::var("PAYCORE_PORTFOLIO_LINES").unwrap_or_else(|_| "60".to_owned());
+    let sizes = std::env::var("PAYCORE_PORTFOLIO_LINES").unwrap_or_else(|_| "104".to_owned());
     let per_line = |size: &str| {
         let count: u32 = size.parse().unwrap();
         report_of(count as usize) / count

@@ -65,8 +65,9 @@ fn existing_accounts_are_paid_and_a_rejected_row_is_retried_only_on_request() {
     let home = Workspace::start();
     home.open_accounts();
     home.write("in.csv", "from,to,amount\nacc_firm,acc_a,5\nacc_b,acc_c,7\n");
-    home.fails(IMPORT, 2, &["row 2", "`existing = true` under [payer] and [payee]"]);
-    home.write("map.toml", MAP.replace("account =", "existing = true\naccount ="));
+    home.write("map.toml", MAP.replace("existing = false\n", ""));
+    home.fails(IMPORT, 78, &["`payer.existing` is missing"]);
+    home.write("map.toml", MAP.replace("existing = false", "existing = true"));
     home.fails(IMPORT, 3, &["row 3", "INSUFFICIENT"]);
     home.json("transfer acc_firm acc_b 20 --currency CNY");
     home.fails(IMPORT, 3, &["INSUFFICIENT"]);

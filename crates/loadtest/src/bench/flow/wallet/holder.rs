@@ -5,16 +5,18 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::{Arc, PoisonError};
 
+use ledger::Rejection;
 use prost::Message;
-use wire::convert::CODE;
+use wire::convert::{CODE, repayment_id, repayment_name};
 use wire::proto::v1;
+use wire::status::DecodedStatus;
 
 use super::operation::{Kind, Operation};
 use super::{Cards, Wallets};
 use crate::bench::answers::{AttemptResult, BatchAnswer};
 use crate::bench::flow::again::{Made, Maker};
 use crate::bench::flow::customer::{as_unknown, heard, key, money};
-use crate::bench::grpc::{MethodHead, encoded};
+use crate::bench::grpc::{CallError, MethodHead, encoded};
 use crate::bench::intents::Intents;
 use crate::bench::lane::Lane;
 use crate::bench::template::Transfer;
@@ -96,7 +98,7 @@ impl Holder {
         let (card, amount) = (debit.clone(), Some(money(operation.amount)));
         if operation.kind == Kind::TopUp {
             let top_up = v1::CreateTopUpRequest { idempotency_key, card, amount, no_wait: true };
-            return self.ask(TOP_UP, &top_up).await;
+            return self.debit_card(TOP_UP, &top_up).await;
         }
         if operation.kind == Kind::Withdrawal {
             let withdrawal = v1::CreateWithdrawalRequest { idempotency_key, card, amount };
@@ -105,7 +107,9 @@ impl Holder {
         if operation.kind == Kind::CardPayment {
             let [payee, ..] = operation.others;
             let pay = self.payment(operation, &idempotency_key, self.account(payee));
-            return self.ask(PAY, &v1::PayRequest { from_card: card, no_wait: true, ..pay }).await;
+            return self
+                .debit_card(PAY, &v1::PayRequest { from_card: card, no_wait: true, ..pay })
+                .await;
         }
         let repayment = v1::CreateRepaymentRequest {
             idempotency_key,
@@ -116,7 +120,7 @@ impl Holder {
             portion: v1::RepaymentPortion::Free.into(),
             no_wait: true,
         };
-        self.ask(REPAY, &repayment).await
+        self.debit_card(REPAY, &repayment).await
     }
 
     /// Returns the payment, and the name of its charge.
@@ -263,6 +267,20 @@ impl Holder {
         wire::convert::account_name(self.intents.account(number))
     }
 
+    /// The retry of a call with `no_wait` reports a decline that is known by then. The ledger's outcome is the same, so the judge gets
+    /// that, and reads the order's end like any other's.
+    async fn debit_card(
+        &self,
+        method: &str,
+        asked: &impl Message,
+    ) -> Result<v1::Posted, AttemptResult> {
+        let method = self.methods.get(method).ok_or_else(AttemptResult::nonsense)?;
+        match self.lane.call(method, encoded(asked)).await {
+            Ok(answer) => v1::Posted::decode(answer).map_err(|_| AttemptResult::nonsense()),
+            Err(why) => declined(&why).ok_or_else(|| AttemptResult::no_answer(&why)),
+        }
+    }
+
     async fn ask<A: Message + Default>(
         &self,
         method: &str,
@@ -285,6 +303,24 @@ impl Caller for Holder {
     async fn call(&mut self, transfer: &Transfer) -> AttemptResult {
         self.make(transfer).await.heard
     }
+}
+
+/// The replayed outcome behind a `PAYMENT_DECLINED`.
+fn declined(why: &CallError) -> Option<v1::Posted> {
+    let CallError::Status(status) = why else { return None };
+    let DecodedStatus::Coded { entry, metadata, .. } = DecodedStatus::read(status) else {
+        return None;
+    };
+    let value = |name: &str| Some(metadata.iter().find(|(it, _)| it == name)?.1.clone());
+    let resource = repayment_name(repayment_id("payment", &value("payment")?).ok()?);
+    let (transfer, replayed) =
+        (value("transfer")?, value("replayed").is_some_and(|it| it == "true"));
+    (entry.code == Rejection::PaymentDeclined.code()).then(|| v1::Posted {
+        transfer,
+        resource,
+        replayed,
+        ..Default::default()
+    })
 }
 
 fn minor(amount: u64) -> i64 {

@@ -4,8 +4,10 @@ use serde_json::{Value, json};
 
 use crate::stored::api::{Api, eventually, text};
 use crate::stored::round::{RoundWriter, StoredRound, cny, shard_of};
+use crate::support::get;
 
 const SHARE: i64 = 250;
+const SKIP_CHECK: &str = "skip_receiver_check";
 
 pub(super) fn fill(round: &mut RoundWriter<'_>) {
     let sender = round.open("unclaimed sender", 1, 3 * SHARE);
@@ -35,7 +37,12 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
 
 /// Claims a share that cannot be credited. Returns the order that keeps it.
 fn claim(round: &mut RoundWriter<'_>, envelope: &str, receiver: &str) -> String {
-    round.post(&format!("{envelope}:claim"), json!({ "receiver_account": receiver }));
+    let mut body = json!({ "receiver_account": receiver });
+    // A release that is being recorded may not know the field.
+    if get(&round.deployment.cluster.http, "/openapi.json").unwrap().1.contains(SKIP_CHECK) {
+        body[SKIP_CHECK] = json!(true);
+    }
+    round.post(&format!("{envelope}:claim"), body);
     eventually("the share is unclaimed", || {
         let orders = list(round.api());
         let order = orders.iter().find(|order| order["receiver_account"] == receiver);
