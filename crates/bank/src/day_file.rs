@@ -6,6 +6,7 @@
 //! The whole file is checked before anything is built, so a refusal takes one pass over its bytes and no memory.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::BufRead;
 
 pub const FILE_BYTES_MAX: usize = 256 << 20;
 
@@ -15,6 +16,9 @@ const LINES_MAX: usize = 6_000_000;
 
 /// Room for a title, and for further columns.
 const LINE_BYTES_MAX: usize = 1_024;
+
+/// As many as the largest `u64` has, with any leading zeros.
+const DIGITS_MAX: usize = 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DayFile {
@@ -43,14 +47,15 @@ impl DayFile {
     /// Parses a daily file, which may begin with a header.
     pub fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
         scan(bytes, LINES_MAX, |_, _, _| {})?;
-        let (mut payments, mut repeated) = (BTreeMap::new(), BTreeSet::new());
+        let mut all = Vec::new();
         let through_ms = scan(bytes, LINES_MAX, |reference, amount_minor, currency| {
-            let listed = Listed { amount_minor, currency: currency.to_owned() };
-            if payments.insert(reference.to_owned(), listed).is_some() {
-                repeated.insert(reference.to_owned());
-            }
+            all.push((reference.to_owned(), Listed { amount_minor, currency: currency.to_owned() }));
         })?;
-        Ok(Self { payments, repeated, through_ms })
+        // References are random, so a map that is built in their order misses the cache far less.
+        all.sort_by(|one, other| one.0.cmp(&other.0));
+        let runs = all.chunk_by(|one, next| one.0 == next.0);
+        let repeated = runs.filter_map(|run| Some(run.get(1)?.0.clone())).collect();
+        Ok(Self { payments: all.into_iter().collect(), repeated, through_ms })
     }
 }
 
@@ -61,8 +66,8 @@ fn scan(
     mut visit: impl FnMut(&str, u64, &str),
 ) -> Result<u64, Unreadable> {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-    let (mut count, mut end, mut last) = (0_u64, None, 0);
-    for (line, text) in (1..).zip(bytes.split(|byte| *byte == b'\n')) {
+    let (mut count, mut end, mut last) = (0_u64, None, 1);
+    for (line, text) in (1..).zip(lines(bytes)) {
         last = line;
         let wrong = |why| Err(Unreadable { line, why });
         if line > lines_max {
@@ -92,6 +97,16 @@ fn scan(
     end.ok_or(Unreadable { line: last, why: "the `end` line is missing" })
 }
 
+/// `skip_until` searches a word at a time, where a split would test every byte.
+fn lines(mut rest: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let before = rest;
+        let length = rest.skip_until(b'\n').ok().filter(|length| *length > 0)?;
+        let line = before.get(..length)?;
+        Some(line.strip_suffix(b"\n").unwrap_or(line))
+    })
+}
+
 const fn is_delimiter(byte: u8) -> bool {
     matches!(byte, b',' | b';' | b'\t')
 }
@@ -103,7 +118,9 @@ fn cells(line: &[u8]) -> Option<(&str, u64, &str)> {
         let unquoted = cell.strip_prefix(b"\"").and_then(|it| it.strip_suffix(b"\""));
         str::from_utf8(unquoted.unwrap_or(cell)).ok()
     });
-    Some((cells.next()??, cells.next()??.parse().ok()?, cells.next()??))
+    let (reference, amount) = (cells.next()??, cells.next()??);
+    let amount = Some(amount).filter(|it| it.len() <= DIGITS_MAX)?.parse().ok()?;
+    Some((reference, amount, cells.next()??))
 }
 
 #[cfg(test)]

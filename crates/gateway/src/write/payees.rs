@@ -131,7 +131,7 @@ impl Writer {
         let (order, account) = join(order, self.find_payee(tenant, payee, deadline)).await;
         let Some(order) = order?.filter(|it| it.ended_at.is_none()) else { return Ok(None) };
         // No later than its payment, when the tenant's permissions count.
-        let agreed_at = envelope::Body::of(&order).envelope.expires_at.minus_ms(OPEN_MS);
+        let agreed_at = envelope::Body::of(&order).envelope.expires_at().minus_ms(OPEN_MS);
         Ok(self.refusal(tenant, agreed_at, &account?, order.currency))
     }
 
