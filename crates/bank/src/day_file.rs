@@ -49,7 +49,10 @@ impl DayFile {
         scan(bytes, LINES_MAX, |_, _, _| {})?;
         let mut all = Vec::new();
         let through_ms = scan(bytes, LINES_MAX, |reference, amount_minor, currency| {
-            all.push((reference.to_owned(), Listed { amount_minor, currency: currency.to_owned() }));
+            all.push((
+                reference.to_owned(),
+                Listed { amount_minor, currency: currency.to_owned() },
+            ));
         })?;
         // References are random, so a map that is built in their order misses the cache far less.
         all.sort_by(|one, other| one.0.cmp(&other.0));

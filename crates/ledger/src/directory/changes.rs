@@ -134,6 +134,8 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
         let is_taken = self.directory.get(name).is_some() && *record != Record::Gone;
+        let earliest = self.now.plus_ms(TABLE_NOTICE_MS);
+        let is_initial = |at| *record != Record::Gone && self.is_initial_table(at, fetched);
         match name {
             // Only reports from nodes and shards change these.
             Name::Node(_)
@@ -187,25 +189,12 @@ impl Ledger {
             Name::Alias(..) if matches!(record, Record::Alias(it) if self.is_erased(*it)) => {
                 Err(Rejection::AccountClosed)
             }
-            // A name must be deleted before it is reassigned.
-            Name::ApiKey(_) | Name::Alias(..) => {
-                if is_taken {
-                    Err(Rejection::NameTaken)
-                } else {
-                    Ok(())
-                }
+            Name::Table(_, effective) if *effective < earliest && !is_initial(*effective) => {
+                Err(Rejection::TableTooSoon { earliest })
             }
-            Name::Table(_, effective) => {
-                let earliest = self.now.plus_ms(TABLE_NOTICE_MS);
-                let is_initial =
-                    *record != Record::Gone && self.is_initial_table(*effective, fetched);
-                if *effective < earliest && !is_initial {
-                    Err(Rejection::TableTooSoon { earliest })
-                } else if is_taken {
-                    Err(Rejection::NameTaken)
-                } else {
-                    Ok(())
-                }
+            // A name must be deleted before it is reassigned.
+            Name::ApiKey(_) | Name::Alias(..) | Name::Table(..) => {
+                (!is_taken).then_some(()).ok_or(Rejection::NameTaken)
             }
             Name::ClosedThrough(_) => self.check_period_end(record),
             Name::Level => self.check_raise(record),

@@ -6,7 +6,7 @@ use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
 use crate::model::freeze::{Authority, FreezeScope};
-use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::orders::product::Input;
 use crate::protocol::audit::{Attribution, AuditAction, AuditRecord, Privileged, REFERENCE};
 use crate::protocol::batch::{Command, Request};
@@ -119,11 +119,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::EarlierTenant(_) => return None,
         Name::RevokedKey(name, _) if *record != Record::Leaked => api_key(name, &Record::Gone),
         Name::ApiKey(name) | Name::RevokedKey(name, _) => api_key(name, record),
-        Name::Table(name, from) => {
-            let change = if is_set { "published" } else { "withdrew" };
-            let detail = format!("{change} the version effective at {} ms", from.0);
-            (CLUSTER, AuditAction::Table.on(format!("tables/{name}"), detail))
-        }
+        Name::Table(name, from) => (CLUSTER, table(name, *from, is_set)),
         Name::Tenant(tenant) => of_tenant(*tenant, tenant_settings(record)),
         Name::TenantPair(one, other) => {
             of_tenant(*one, format!("payments with tenant {} {permission}", other.0))
@@ -174,6 +170,12 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
             (CLUSTER, Privileged::raise(*level))
         }
     })
+}
+
+fn table(name: &str, from: Time, is_set: bool) -> Privileged {
+    let change = if is_set { "published" } else { "withdrew" };
+    let detail = format!("{change} the version effective at {} ms", from.0);
+    AuditAction::Table.on(format!("tables/{name}"), detail)
 }
 
 fn of_tenant(tenant: TenantId, detail: String) -> (TenantId, Privileged) {
