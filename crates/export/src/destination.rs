@@ -16,7 +16,7 @@ use crate::tables::{self, Table};
 use crate::{Error, Format, format};
 
 /// How long a bucket may be silent or failing in one call.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Says whose export this is. `objects` also tells a folder from an empty mount point by it.
 const MARK: &str = "store";

@@ -14,6 +14,7 @@ mod destination;
 mod error;
 mod format;
 mod progress;
+mod read;
 mod run;
 mod shard;
 mod source;
@@ -23,6 +24,7 @@ mod tests;
 
 pub use error::Error;
 pub use format::Format;
+pub use read::{Leg, Transfers};
 pub use run::Export;
 pub use shard::Summary;
 pub use source::Source;

@@ -91,7 +91,7 @@ async fn update(export: &Arc<Export>, client: &Client) -> Result<Summary, Error>
     tokio::task::spawn_blocking(run).await.expect("an export does not panic")
 }
 
-fn failure(error: Error) -> Failure {
+pub(super) fn failure(error: Error) -> Failure {
     match error {
         Error::Cluster(error) => error.into(),
         Error::Unusable(why) | Error::Store(objects::Error::Config(why)) => Failure::config(why),

@@ -1,5 +1,6 @@
 //! `paycore risk`: rules, their findings, and reports of fraud.
 
+mod backtest;
 mod lists;
 
 use std::path::{Path, PathBuf};
@@ -53,6 +54,7 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
     },
+    Backtest(backtest::Args),
     Findings(lists::Findings),
     Counts(lists::Counts),
     Report(Report),
@@ -124,6 +126,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             };
             context.change(key, |client, key| async move { client.set_risk_mode(mode, &key).await })
         }
+        Command::Backtest(backtest) => backtest.run(context.screen()),
         Command::Findings(findings) => findings.run(&context),
         Command::Counts(counts) => counts.run(&context),
         Command::Report(report) => report.run(&context),

@@ -26,6 +26,7 @@ const EXCEPTIONS: &[&str] = &[
     "man",
     "node",
     "reference",
+    "risk backtest",
     "sandbox",
     "verify",
 ];

@@ -132,6 +132,32 @@ impl Rules {
         })
     }
 
+    /// The same rules, without those of each name that reads one of these features. [`Self::names`] stays as it is.
+    #[must_use]
+    pub fn without(&self, features: &[Feature]) -> Self {
+        let reads = |rule: &&Rule| rule.conditions.iter().any(|it| features.contains(&it.feature));
+        let dropped = self.rules.iter().filter(reads).fold(0, |names, rule| names | rule.name);
+        let rules = self.rules.iter().filter(|rule| rule.name & dropped == 0).cloned().collect();
+        Self { rules, ..self.clone() }
+    }
+
+    /// The verdict that each of [`Self::names`] asks for. One that adds points shares in the verdict of their sum.
+    #[must_use]
+    pub fn verdicts(&self, features: &Features) -> Vec<Verdict> {
+        let (score, mut own) = (self.score(features), vec![(Verdict::Allow, 0); self.names.len()]);
+        for rule in self.rules.iter().filter(|rule| rule.matches(features)) {
+            if let Some((verdict, points)) = own.get_mut(rule.name.trailing_zeros() as usize) {
+                (*verdict, *points) =
+                    (rule.verdict.max(*verdict), rule.points.saturating_add(*points));
+            }
+        }
+        let of_name = |((verdict, points), (_, is_shadow)): ((Verdict, i32), (&str, bool))| {
+            let sum = if is_shadow { score.shadow_points } else { score.points };
+            if points > 0 { verdict.max(self.verdict_at(sum)) } else { verdict }
+        };
+        own.into_iter().zip(self.names()).map(of_name).collect()
+    }
+
     fn verdict_at(&self, points: i32) -> Verdict {
         let reached = self.thresholds.iter().rfind(|(_, least)| points >= *least);
         reached.map_or(Verdict::Allow, |(verdict, _)| *verdict)

@@ -86,7 +86,7 @@ fn account(name: Option<&str>, context: &CliContext<'_>) -> Result<Option<Accoun
     name.map(|name| context.account(name)).transpose()
 }
 
-fn rule_name(name: &str, is_shadow: bool) -> String {
+pub(super) fn rule_name(name: &str, is_shadow: bool) -> String {
     if is_shadow { format!("{name} (shadow)") } else { name.to_owned() }
 }
 
