@@ -11,7 +11,7 @@
 //! that creates it, and never returns. A new plan has only future times, so it cannot repeat an entry.
 
 use bincode::{Decode, Encode};
-use ledger::{Amount, Effect, Feature, Limit, Order, Present, Rejection, Report, Step, Time};
+use ledger::{Amount, Feature, Limit, Order, Present, Rejection, Report, Step, Time};
 
 use super::{CardAction, NewPlan};
 use crate::customer::action::{Action, Wanted};

@@ -2,7 +2,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountKind, Amount, ApprovedDebit, Debit, DebitId, Order, OrderId, Present, RefusedDebit, Time,
+    AccountKind, Amount, ApprovedDebit, Debit, DebitId, Order, OrderId, Present, RefusedDebit,
+    Rejection, Time,
 };
 
 use super::Outgoing;
@@ -50,7 +51,9 @@ pub(crate) fn approve(
         limits.push(body.card_limit(directory, record.currency, now));
     }
     let others = Others::of(body.owner, record, present);
-    let counted = body.count(BusinessDate::at(now), debit.amount.minor(), &limits, &others)?;
+    let counted = body
+        .count(BusinessDate::at(now), debit.amount.minor(), &limits, &others)
+        .map_err(Rejection::from)?;
     let flag = body.screen(&outgoing(debit, amount, present), &consent, record, present)?;
 
     let counted = body.counters.commit(counted);
