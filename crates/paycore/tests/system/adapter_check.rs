@@ -187,7 +187,7 @@ fn a_cluster_pays_through_the_example_before_and_after_a_check() {
     let steps = r#"
 first $me = accounts {"currency_code": "CNY"}
 first $card = $me/cards {"bank": "acme", "number": "6200000000000005"}
-top-up $me:top-up {"card": "$card", "amount": ¥5}
+top-up $card:top-up {"amount": ¥5}
 last $me /available/amount 1000"#;
     let mut script = Script::new(&cluster.http);
     script.run(steps, "first").and_then(|()| script.run(steps, "top-up")).unwrap();
