@@ -38,6 +38,8 @@ export const ERRORS: Record<string, string> = {
   CARD_NOT_FOUND: '银行卡不存在，或已解绑。',
   TOO_MANY_CARDS: '每个账户最多绑定 16 张卡。',
   CARD_VERIFICATION_NEEDED: '受保护的钱包须先验证持卡人才能绑卡。',
+  CARDS_WAITING: '系统正在核对银行卡交易，请稍后重试。',
+  POSSIBLE_REPEAT: '这张卡可能已支付过这笔金额，请先查看银行卡账单和零钱余额。',
   BANK_SILENT: '银行没有响应，请稍后重试。',
   RISK_DENIED: '风控拒绝了该请求。',
   RISK_CHALLENGED: '风控要求验证付款人。验证后请在命令行加上 --proof 重新发送。',

@@ -1,40 +1,35 @@
-//! The gateway's side of the bank protocol: card tokens, holder checks, card bills, and payment
-//! notifications from banks.
+//! The gateway's side of the bank protocol: card tokens, holder checks, card bills, payment
+//! notifications, and the lists that a restored cluster asks for.
 
-use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use products::BusinessDate;
 use products::bank::Word;
 use products::customer::{BankVerdict, CheckId};
 use products::repayment::Action;
-use wire::card_banks::{BankNews, BankSaid, CardBanks, CardBill, CardToken, HolderCheck, News};
+use wire::card_banks::{
+    BankNews, BankSaid, CardBanks, CardBill, CardToken, FilePage, HolderCheck, ListPage, ListQuery,
+    News, NoList,
+};
 use wire::convert::{CardNumber, key};
 
-use super::client::BankClient;
-use super::external_calls::clients;
+use super::external_calls::Banks;
+use super::lists;
 use super::protocol::{Answer, Status, read_reference};
-use app::config::BankSpec;
+use app::config::Topology;
 use app::exit::Failure;
 
-/// Bank clients by bank number.
-#[derive(Clone, Debug)]
-struct Banks(Arc<BTreeMap<u16, BankClient>>);
-
 /// Creates a gateway's bank clients. `None` if no banks are configured.
-pub fn card_banks(
-    banks: &[BankSpec],
-    directory: &Path,
-) -> Result<Option<Arc<dyn CardBanks>>, Failure> {
-    let clients = clients(banks, directory)?;
-    Ok((!clients.is_empty()).then(|| Arc::new(Banks(Arc::new(clients))) as Arc<dyn CardBanks>))
+pub fn card_banks(topology: &Topology) -> Result<Option<Arc<dyn CardBanks>>, Failure> {
+    let banks = Banks::new(topology)?;
+    Ok((!banks.is_empty()).then(|| Arc::new(banks) as Arc<dyn CardBanks>))
 }
 
 impl CardBanks for Banks {
     fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<CardToken>> {
-        let banks = Arc::clone(&self.0);
+        let banks = Arc::clone(&self.clients);
         async move {
             match banks.get(&bank) {
                 Some(bank) => bank.token(number.reveal()).await,
@@ -50,7 +45,7 @@ impl CardBanks for Banks {
         reference: CheckId,
         check: HolderCheck,
     ) -> BoxFuture<'static, BankSaid<BankVerdict>> {
-        let banks = Arc::clone(&self.0);
+        let banks = Arc::clone(&self.clients);
         async move {
             match banks.get(&bank) {
                 Some(bank) => bank.check_holder(reference, check).await,
@@ -61,7 +56,7 @@ impl CardBanks for Banks {
     }
 
     fn bill(&self, bank: u16, token: String) -> BoxFuture<'static, BankSaid<CardBill>> {
-        let banks = Arc::clone(&self.0);
+        let banks = Arc::clone(&self.clients);
         async move {
             match banks.get(&bank) {
                 Some(bank) => bank.bill(&token).await,
@@ -71,8 +66,30 @@ impl CardBanks for Banks {
         .boxed()
     }
 
+    fn list(&self, bank: u16, query: ListQuery) -> BoxFuture<'static, Result<ListPage, NoList>> {
+        let Self { cluster, clients } = self.clone();
+        async move {
+            let bank =
+                clients.get(&bank).ok_or_else(|| NoList::Silent("it is not configured".into()))?;
+            lists::page(bank, &cluster, query).await
+        }
+        .boxed()
+    }
+
+    fn file(
+        &self,
+        bank: u16,
+        date: BusinessDate,
+        after: String,
+    ) -> BoxFuture<'static, Option<FilePage>> {
+        let banks = Arc::clone(&self.clients);
+        // A download may outlast its caller's deadline. It goes on, so that the retry finds the file.
+        let download = async move { banks.get(&bank)?.file(&date.to_string()).await };
+        async move { Some(lists::file_page(&*tokio::spawn(download).await.ok()??, &after)) }.boxed()
+    }
+
     fn hear(&self, bank: u16, news: News<'_>) -> BankSaid<BankNews> {
-        let Some(answer) = self.0.get(&bank).and_then(|bank| bank.hear(news)) else {
+        let Some(answer) = self.clients.get(&bank).and_then(|bank| bank.hear(news)) else {
             return BankSaid::NotKnown;
         };
         said(bank, &answer).map_or(BankSaid::Nothing, BankSaid::This)

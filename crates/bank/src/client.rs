@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::{anyhow, ensure};
+use anyhow::anyhow;
 use app::config::BankSpec;
 use app::exit::Failure;
 use app::outbound::{cause, read_body};
@@ -16,12 +16,12 @@ use ledger::{Currency, TenantId};
 use products::customer::{BankVerdict, Bill, CardFunding, CheckId};
 use reqwest::{Client, Url};
 use serde::de::DeserializeOwned;
-use wire::card_banks::{BankSaid, CardBill, CardToken, HolderCheck, News};
+use wire::card_banks::{BankSaid, CardBill, CardToken, HolderCheck, News, NoList};
 
 use super::day_file::{DayFile, FILE_BYTES_MAX};
 use super::protocol::{
-    ANSWER_BYTES_MAX, Answer, CodeCheck, NameCheck, Named, Owed, Payment, SIGNATURE, Status, Token,
-    Verdict,
+    ANSWER_BYTES_MAX, Answer, CodeCheck, Fence, NameCheck, Named, ORIGIN, Origin, Owed,
+    PAGE_BYTES_MAX, Payment, Recovery, RecoveryPage, SIGNATURE, Status, Token, Verdict,
 };
 use super::signature::{Secret, request_target};
 
@@ -85,10 +85,38 @@ impl BankClient {
     }
 
     /// Submits a payment, idempotently. `None` means that the outcome is unknown.
-    pub(super) async fn pay(&self, payment: &Payment) -> Option<Status> {
+    pub(super) async fn pay(&self, payment: &Payment, origin: &Origin) -> Option<Status> {
         let body = serde_json::to_vec(payment).ok()?;
-        let answer = self.ask((Method::POST, "/payments"), body, ANSWER_MAX, ANSWER_BYTES_MAX);
-        status(&payment.reference, &answer.await?)
+        let sent = self.exchange((Method::POST, "/payments"), body, Some(origin), ANSWER_BYTES_MAX);
+        let answer = self.signed(self.within(ANSWER_MAX, sent).await?)?;
+        if is_fenced(&answer) {
+            self.log_failure(format!(
+                "the adapter has fenced this cluster, because a restored one has taken over the name `{}`; stop this one",
+                origin.cluster
+            ));
+        }
+        status(&payment.reference, &answer)
+    }
+
+    /// Fences the cluster's earlier epochs, and reads a page of its payments.
+    pub(super) async fn recover(&self, recovery: &Recovery) -> Result<RecoveryPage, NoList> {
+        use StatusCode as Code;
+        let silent = || NoList::Silent(self.last_failure().unwrap_or_default());
+        let body = serde_json::to_vec(recovery).map_err(|_| silent())?;
+        let sent = self.exchange((Method::POST, "/recoveries"), body, None, PAGE_BYTES_MAX);
+        let received = self.within(ANSWER_MAX, sent).await.ok_or_else(silent)?;
+        // An adapter need not sign its answer to a request that it does not know. Believing it only makes recovery slower.
+        if [Code::NOT_FOUND, Code::METHOD_NOT_ALLOWED, Code::NOT_IMPLEMENTED]
+            .contains(&received.status)
+        {
+            return Err(NoList::Unsupported);
+        }
+        match self.signed(received).ok_or_else(silent)? {
+            answer if is_fenced(&answer) => Err(NoList::Fenced),
+            (Code::OK, body) => serde_json::from_slice(&body)
+                .map_err(|why| NoList::Silent(format!("the list is malformed: {why}"))),
+            (status, _) => Err(NoList::Silent(format!("the response has status {status}"))),
+        }
     }
 
     /// Reads a payment's status without submitting it.
@@ -178,9 +206,29 @@ impl BankClient {
         within: Duration,
         bytes_max: usize,
     ) -> Option<(StatusCode, Bytes)> {
-        let asked = tokio::time::timeout(within, self.exchange(to, body, bytes_max)).await;
+        self.signed(self.within(within, self.exchange(to, body, None, bytes_max)).await?)
+    }
+
+    async fn within(
+        &self,
+        within: Duration,
+        exchange: impl Future<Output = anyhow::Result<Received>>,
+    ) -> Option<Received> {
+        let asked = tokio::time::timeout(within, exchange).await;
         let asked = asked.unwrap_or_else(|_| Err(anyhow!("no response within {within:?}")));
         asked.inspect_err(|why| self.log_failure(format!("{why:#}"))).ok()
+    }
+
+    fn signed(
+        &self,
+        Received { status, body, is_signed }: Received,
+    ) -> Option<(StatusCode, Bytes)> {
+        if !is_signed {
+            self.log_failure(format!(
+                "the response ({status}) has no valid signature; check `secret` and both clocks"
+            ));
+        }
+        is_signed.then_some((status, body))
     }
 
     fn log_failure(&self, why: String) {
@@ -197,27 +245,38 @@ impl BankClient {
         &self,
         (method, path): (Method, &str),
         body: Vec<u8>,
+        origin: Option<&Origin>,
         bytes_max: usize,
-    ) -> anyhow::Result<(StatusCode, Bytes)> {
+    ) -> anyhow::Result<Received> {
         let url = Url::parse(&format!("{}{path}", self.url))?;
         let (authorization, nonce) =
             self.secret.authorize((method.as_str(), &request_target(&url)), &body);
-        let request = self
+        let mut request = self
             .http
             .request(method, url)
             .header(AUTHORIZATION, authorization)
             .header(CONTENT_TYPE, "application/json");
+        if let Some(origin) = origin {
+            request = request.header(ORIGIN, self.secret.origin(origin, &nonce));
+        }
         let response = request.body(body).send().await.map_err(cause)?;
         let status = response.status();
         let signature = response.headers().get(SIGNATURE).and_then(|value| value.to_str().ok());
         let signature = signature.unwrap_or_default().to_owned();
         let body = read_body(response, bytes_max).await?;
-        ensure!(
-            self.secret.has_signed(&signature, &nonce, status.as_u16(), &body),
-            "the response ({status}) has no valid signature; check `secret` and both clocks"
-        );
-        Ok((status, body.into()))
+        let is_signed = self.secret.has_signed(&signature, &nonce, status.as_u16(), &body);
+        Ok(Received { status, body: body.into(), is_signed })
     }
+}
+
+struct Received {
+    status: StatusCode,
+    body: Bytes,
+    is_signed: bool,
+}
+
+fn is_fenced((status, body): &(StatusCode, Bytes)) -> bool {
+    *status == StatusCode::CONFLICT && serde_json::from_slice::<Fence>(body).is_ok()
 }
 
 /// Parses a response about a card. `read` validates and converts its body.

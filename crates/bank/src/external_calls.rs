@@ -1,7 +1,6 @@
 //! A shard leader's calls to banks. Each response becomes an action on the order that needed it.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 
 use ledger::{AccountKind, Order, TenantId, Time};
@@ -9,55 +8,61 @@ use products::BusinessDate;
 use products::ExternalResult;
 use products::bank::{Fate, Word};
 use products::customer::{self, Card, bills};
-use products::repayment::{Action, Bank, BankCall, bank_call};
+use products::repayment::{self, Action, Bank, BankCall, bank_call};
 use wire::card_banks::BankSaid;
 use wire::convert::key;
 
 use super::client::BankClient;
-use super::protocol::{Payment, Status, reference};
-use app::config::BankSpec;
+use super::protocol::{Origin, Payment, Status, reference};
+use app::config::{BankSpec, Topology};
 use app::exit::Failure;
 
 /// Maximum daily files to search for one payment. Its payment window lasts up to a day, and may
 /// cross midnight.
 const FILES_MAX: usize = 3;
 
-/// Bank clients by bank number.
+/// A cluster's banks.
 #[derive(Clone, Debug)]
-pub struct Banks(Arc<BTreeMap<u16, BankClient>>);
-
-/// Creates a client for each of a topology's banks, keyed by bank number.
-pub(super) fn clients(
-    banks: &[BankSpec],
-    directory: &Path,
-) -> Result<BTreeMap<u16, BankClient>, Failure> {
-    let client = |bank: &BankSpec| Ok((bank.number, BankClient::new(bank, directory)?));
-    banks.iter().map(client).collect()
+pub struct Banks {
+    /// The name by which the banks know the cluster.
+    pub(super) cluster: Arc<str>,
+    /// By bank number.
+    pub(super) clients: Arc<BTreeMap<u16, BankClient>>,
 }
 
 impl Banks {
-    pub fn new(banks: &[BankSpec], directory: &Path) -> Result<Self, Failure> {
-        Ok(Self(Arc::new(clients(banks, directory)?)))
+    pub fn new(topology: &Topology) -> Result<Self, Failure> {
+        let client =
+            |bank: &BankSpec| Ok((bank.number, BankClient::new(bank, topology.directory())?));
+        let clients = topology.banks.iter().map(client).collect::<Result<_, Failure>>()?;
+        Ok(Self { cluster: topology.name.as_str().into(), clients: Arc::new(clients) })
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.clients.is_empty()
     }
 
     /// Makes the bank calls that an order is waiting for.
-    pub async fn run(&self, order: &Order, now: Time) -> Vec<ExternalResult> {
+    pub async fn run(
+        &self,
+        order: &Order,
+        origin: repayment::Origin,
+        now: Time,
+    ) -> Vec<ExternalResult> {
         if order.kind() == AccountKind::Customer {
             return self.bills(order).await;
         }
         let Some(call) = bank_call(order) else { return Vec::new() };
-        let Some(bank) = self.0.get(&call.bank) else {
+        let Some(bank) = self.clients.get(&call.bank) else {
             tracing::error!(
                 bank = call.bank,
                 "this bank number is not configured; add its [[banks]] section to the topology"
             );
             return Vec::new();
         };
-        let words = ask(bank, &call, order.tenant).await;
+        let origin =
+            Origin { cluster: self.cluster.to_string(), epoch: origin.epoch, note: origin.note };
+        let words = ask(bank, &call, &origin, order.tenant).await;
         let is_certain =
             |word: &Word| matches!(word, Word::Paid | Word::Declined | Word::NotInFile);
         if !words.iter().any(is_certain) && call.payment.manual_since(now).is_some() {
@@ -71,7 +76,7 @@ impl Banks {
     async fn bills(&self, customer: &Order) -> Vec<ExternalResult> {
         let mut heard = Vec::new();
         for (Card { id, bank, token, .. }, asked_at) in bills(customer) {
-            let Some(bank) = self.0.get(&bank) else { continue };
+            let Some(bank) = self.clients.get(&bank) else { continue };
             let BankSaid::This(said) = bank.bill(&token).await else { continue };
             if said.currency != customer.currency {
                 tracing::warn!(card = %id, "autopay skipped: the card's bill is not in the account's currency");
@@ -85,7 +90,7 @@ impl Banks {
     }
 }
 
-async fn ask(bank: &BankClient, call: &BankCall, tenant: TenantId) -> Vec<Word> {
+async fn ask(bank: &BankClient, call: &BankCall, origin: &Origin, tenant: TenantId) -> Vec<Word> {
     let reference = reference(call.reference, call.side);
     let is_open = call.payment.fate() == Fate::Open;
     let said = if is_open {
@@ -98,7 +103,7 @@ async fn ask(bank: &BankClient, call: &BankCall, tenant: TenantId) -> Vec<Word> 
             is_debit: call.side == Bank::Payers,
             notify_url: bank.notify_url(tenant),
         };
-        bank.pay(&payment).await
+        bank.pay(&payment, origin).await
     } else {
         bank.inquire(&reference).await
     };

@@ -8,6 +8,7 @@
 //! Shard leaders submit payments and poll their status (`external_calls.rs`). Gateways tokenize cards,
 //! read bills and receive notifications (`cards.rs`). A notification only saves time: it may be lost,
 //! repeated or early. On the next day `reconcile.rs` compares the bank's file with the ledger.
+//! After a restore, a gateway reads what the bank has paid (`lists.rs`).
 //! `sim/` is the other side of the protocol, with fault injection.
 
 mod cards;
@@ -15,6 +16,7 @@ mod client;
 mod clock;
 mod day_file;
 mod external_calls;
+mod lists;
 mod protocol;
 mod reconcile;
 mod signature;

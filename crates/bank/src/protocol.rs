@@ -11,6 +11,12 @@ pub(super) const SIGNATURE: &str = "paycore-signature";
 /// Maximum size of a response other than a daily file.
 pub(super) const ANSWER_BYTES_MAX: usize = 4 << 10;
 
+/// The header that carries a payment's [`Origin`].
+pub(super) const ORIGIN: &str = "paycore-origin";
+
+/// Maximum size of a page of a recovery.
+pub(super) const PAGE_BYTES_MAX: usize = 1 << 20;
+
 /// A payment's reference at a bank: the repayment's id. The funding side gets a prefix, because
 /// both sides may be at the same bank.
 pub(super) fn reference(order: OrderId, side: Bank) -> String {
@@ -48,6 +54,61 @@ pub(super) struct Payment {
     /// The bank may post an [`Answer`] to this URL, signed like a request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) notify_url: Option<String>,
+}
+
+/// Where a payment comes from. It travels in a header, because an adapter may refuse a field that it does not know.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Origin {
+    pub(super) cluster: String,
+    pub(super) epoch: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) note: Option<String>,
+}
+
+/// A request to fence a cluster's earlier epochs, and to list a page of its payments.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Recovery {
+    pub(super) cluster: String,
+    /// The same in every request of one restored cluster.
+    pub(super) restore: String,
+    /// The epoch of the cluster that the backup is of.
+    pub(super) known_epoch: u64,
+    /// Whether it also concerns the payments without an [`Origin`].
+    pub(super) unnamed: bool,
+    pub(super) since_ms: u64,
+    pub(super) limit: usize,
+    /// The previous page's `next`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) after: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct RecoveryPage {
+    pub(super) epoch: u64,
+    pub(super) complete_since_ms: u64,
+    pub(super) payments: Vec<ListedPayment>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) next: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ListedPayment {
+    pub(super) reference: String,
+    pub(super) card: String,
+    pub(super) amount_minor: u64,
+    pub(super) currency: String,
+    #[serde(default)]
+    pub(super) is_debit: bool,
+    pub(super) status: Status,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) note: Option<String>,
+}
+
+/// The body of status 409 that refuses a payment or a recovery of an earlier epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "status", rename_all = "SCREAMING_SNAKE_CASE")]
+pub(super) enum Fence {
+    Fenced,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

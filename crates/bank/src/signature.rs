@@ -6,6 +6,7 @@
 //! ```text
 //! request    method · path · time in seconds · nonce · body
 //! response   the request's nonce · status · body
+//! origin     `origin` · the request's nonce · cluster · epoch · note
 //! ```
 //!
 //! The nonce binds a response to its request, so a response cannot be replayed for another.
@@ -17,10 +18,14 @@ use hmac::{Hmac, KeyInit, Mac as _};
 use sha2::Sha256;
 use uuid::Uuid;
 
+use super::protocol::Origin;
 use app::exit::Failure;
 
 /// The prefix of the `Authorization` header.
 const SCHEME: &str = "PAYCORE-HMAC-SHA256 ";
+
+/// Stands for a note that a payment lacks.
+const NO_NOTE: &str = "-";
 
 /// Maximum clock skew between the two sides, in seconds.
 const APART_S_MAX: u64 = 300;
@@ -119,6 +124,30 @@ impl Secret {
         let lines = [method.as_bytes(), path.as_bytes(), time.as_bytes(), nonce.as_bytes(), body];
         let apart = time.parse::<u64>().ok()?.abs_diff(now_s());
         (self.accepts(&lines, mac) && apart <= APART_S_MAX).then(|| nonce.to_owned())
+    }
+
+    /// The `Paycore-Origin` header of the request with this nonce.
+    pub(super) fn origin(&self, Origin { cluster, epoch, note }: &Origin, nonce: &str) -> String {
+        let (epoch, note) = (epoch.to_string(), note.as_deref().unwrap_or(NO_NOTE));
+        let lines = ["origin", nonce, cluster, &epoch, note].map(str::as_bytes);
+        format!(
+            "{cluster} {epoch} {note} {}",
+            hex::encode(self.mac(&lines).finalize().into_bytes())
+        )
+    }
+
+    /// Verifies and reads a `Paycore-Origin` header.
+    pub(super) fn check_origin(&self, shown: &str, nonce: &str) -> Option<Origin> {
+        let parts: Vec<&str> = shown.splitn(4, ' ').collect();
+        let &[cluster, epoch, note, mac] = parts.as_slice() else { return None };
+        let is_signed =
+            self.accepts(&["origin", nonce, cluster, epoch, note].map(str::as_bytes), mac);
+        let note = (note != NO_NOTE).then(|| note.to_owned());
+        is_signed.then_some(Origin {
+            cluster: cluster.to_owned(),
+            epoch: epoch.parse().ok()?,
+            note,
+        })
     }
 
     pub(super) fn sign(&self, nonce: &str, status: u16, body: &[u8]) -> String {

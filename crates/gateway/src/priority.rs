@@ -36,6 +36,7 @@ pub(crate) fn of(command: &Command) -> Priority {
         | Command::Close { .. }
         | Command::SetMetadata { .. }
         | Command::Deny { .. }
+        | Command::Remember { .. }
         | Command::Defer(_)
         | Command::Allow(_)
         | Command::Attached(_) => Priority::Payment,

@@ -767,6 +767,7 @@ impl Reads {
                 | Failure::TablesStale
                 | Failure::LevelTooLow
                 | Failure::BankSilent
+                | Failure::CardsWaiting
                 | Failure::RiskChallenged
                 | Failure::ListsNotReady
                 | Failure::ArchiveUnavailable

@@ -36,6 +36,7 @@ pub(crate) mod passwords;
 pub(crate) mod payments;
 pub(crate) mod payroll;
 pub(crate) mod read_all;
+mod recovery;
 mod refunds;
 pub(crate) mod repayments;
 mod reports;

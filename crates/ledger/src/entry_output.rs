@@ -8,7 +8,7 @@ use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::{Key, ScopedKey};
 use crate::model::peer_set::PeerSet;
 use crate::privacy::Author;
-use crate::protocol::batch::Signed;
+use crate::protocol::batch::{KeyReceipt, Signed};
 use crate::protocol::message::two_phase::TransactionMessage;
 use crate::protocol::outcome::{Decided, Outcome, Revocation};
 use crate::protocol::rejection::Rejection;
@@ -47,6 +47,8 @@ pub(crate) struct EntryOutput {
     pub(crate) key: Option<Key>,
     /// While a request is executed: its [`crate::Attachments::reported_payees`].
     pub(crate) reported_payees: Option<Vec<(OrderId, AccountId)>>,
+    /// While a request creates a bank payment: its key and outcome.
+    pub(crate) receipt: Option<Box<KeyReceipt>>,
     /// Whether the meta group is owed an acknowledgement.
     pub(crate) owes_meta_ack: bool,
     /// Numbers the entry's events.

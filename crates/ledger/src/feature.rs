@@ -422,6 +422,8 @@ features! {
         RestoredAccess,
         /// No rules screen a protected wallet's payments, and a payment cannot be reported as fraud.
         RiskRules,
+        /// A bank payment carries no note, and a restored cluster goes by the clock instead of asking its banks what was paid.
+        CardRecovery,
     }
 
     LEVEL_NEXT {

@@ -155,8 +155,8 @@ pub use plant::Plant;
 pub use protocol::audit::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};
 pub use protocol::backfill::{BackfillStep, NewChild};
 pub use protocol::batch::{
-    Attachments, Batch, BatchError, Command, Deferral, Deferred, DeviceKeyId, Head, Leg, PairTag,
-    Request, SIGNED_MS_MAX, Signature, Signed,
+    Attachments, Batch, BatchError, Command, Deferral, Deferred, DeviceKeyId, Head, KeyReceipt,
+    Leg, PairTag, Request, SIGNED_MS_MAX, Signature, Signed,
 };
 pub use protocol::child::{Family, Parent, Sequence};
 pub use protocol::message::payment::{Financing, Origin, Payment};

@@ -45,6 +45,7 @@ pub use event::{EventKind, WholeEvent};
 pub use message::household;
 pub use model::calendar::{BusinessDate, Month};
 pub use model::external::ExternalResult;
+pub use model::pause::LastRestore;
 pub use model::rate::{Fee, PPM, Rate, RateError};
 pub use model::refused::Refused;
 pub use model::restore::may_be_lost;

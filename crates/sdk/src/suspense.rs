@@ -25,18 +25,109 @@ pub struct SuspenseCase {
     pub is_collected: bool,
     /// When it was booked, in log time.
     pub booked_at: Time,
+    /// The wallet of a payment that a restore has lost, with its tenant, if it is known.
+    pub account: Option<(ledger::TenantId, ledger::AccountId)>,
+    /// Whether it is a refund that has reached the card. It is cleared when the merchant repeats the refund.
+    pub awaits_refund: bool,
+}
+
+/// The result of one page of [`Client::recover_cards`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RecoveryPage {
+    /// The banks whose cards still wait.
+    pub waiting_banks: Vec<String>,
+    /// The lost payments that were created again from their notes.
+    pub recovered: u32,
+    /// The lost payments that have no note.
+    pub without_note: u32,
+    /// What those payments have put into suspense.
+    pub cases: Vec<SuspenseCase>,
+    /// The token of the next page, if there is one.
+    pub next: Option<String>,
+    /// Whether the bank's debits are booked. Get this from each bank before you go on with any.
+    pub has_debits: bool,
+    /// The day whose file the bank has yet to deliver.
+    pub awaited_file: Option<String>,
 }
 
 impl SuspenseCase {
     fn read(case: v1::SuspenseCase) -> Option<Self> {
-        let v1::SuspenseCase { reference, bank, card, amount, is_collected, book_time } = case;
+        let v1::SuspenseCase {
+            reference,
+            bank,
+            card,
+            amount,
+            is_collected,
+            book_time,
+            account,
+            tenant,
+            awaits_refund,
+        } = case;
         let (amount, currency) = money(amount.as_ref())?;
         let booked_at = time(book_time.as_ref())?;
-        Some(Self { reference, bank, card, currency, amount, is_collected, booked_at })
+        let account = account.strip_prefix("accounts/").and_then(|id| id.parse().ok());
+        let account = account.map(|account| (ledger::TenantId(tenant), account));
+        Some(Self {
+            reference,
+            bank,
+            card,
+            currency,
+            amount,
+            is_collected,
+            booked_at,
+            account,
+            awaits_refund,
+        })
     }
 }
 
 impl Client {
+    /// Books one page of the card payments that a restore has lost. `page` is empty at first, and then the previous page's `next`.
+    /// The last page opens the bank's cards. Operators only.
+    ///
+    /// # Errors
+    /// `BANK_SILENT` if the bank's adapter gives no usable answer, or another [`Error`] if the call fails. A page can be repeated.
+    pub async fn recover_cards(&self, bank: &str, page: &str) -> Result<RecoveryPage, Error> {
+        let (bank, page_token) = (bank.to_owned(), page.to_owned());
+        self.recover(v1::RecoverCardsRequest { bank, page_token, open_anyway: String::new() }).await
+    }
+
+    /// The banks whose cards wait for [`Self::recover_cards`]. Operators only.
+    ///
+    /// # Errors
+    /// An [`Error`] if the call is refused or fails.
+    pub async fn waiting_banks(&self) -> Result<Vec<String>, Error> {
+        Ok(self.recover(v1::RecoverCardsRequest::default()).await?.waiting_banks)
+    }
+
+    /// Opens a bank's cards without booking what a restore has lost, so that a retry uses its card again. Operators only.
+    ///
+    /// # Errors
+    /// An [`Error`] if the call is refused or fails.
+    pub async fn open_cards_anyway(&self, bank: &str, reason: &str) -> Result<(), Error> {
+        // An empty reason would ask for a page instead.
+        let (bank, open_anyway) =
+            (bank.to_owned(), if reason.is_empty() { " " } else { reason }.to_owned());
+        self.recover(v1::RecoverCardsRequest { bank, page_token: String::new(), open_anyway })
+            .await
+            .map(drop)
+    }
+
+    async fn recover(&self, request: v1::RecoverCardsRequest) -> Result<RecoveryPage, Error> {
+        let page = self.read(request).await?;
+        let cases = page.cases.into_iter().map(SuspenseCase::read).collect::<Option<_>>();
+        Ok(RecoveryPage {
+            waiting_banks: page.waiting_banks,
+            recovered: page.recovered,
+            without_note: page.without_note,
+            cases: cases.ok_or(Error::Unreadable("suspense"))?,
+            next: Some(page.next_page_token).filter(|it| !it.is_empty()),
+            has_debits: page.has_debits,
+            awaited_file: Some(page.awaited_file).filter(|it| !it.is_empty()),
+        })
+    }
+
     /// Lists all open suspense items in a currency, oldest first. Operators only.
     ///
     /// # Errors

@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use ledger::{AccountKind, EventId, Order, Time};
 use products::ExternalResult;
 use products::endpoint::Lane;
+use products::repayment::Origin;
 use shard::ExternalCalls;
 use wire::proto::v1::Event;
 
@@ -26,7 +27,7 @@ struct Runner {
 pub(crate) fn external_calls(
     topology: &Topology,
 ) -> Result<Option<Arc<dyn ExternalCalls>>, Failure> {
-    let banks = Banks::new(&topology.banks, topology.directory())?;
+    let banks = Banks::new(topology)?;
     let sender = topology.callbacks()?.zip(topology.webhook_transport()?);
     let sender = sender.map(|(keys, transport)| Sender::new(keys, transport)).transpose()?;
     let has_any = !banks.is_empty() || sender.is_some();
@@ -39,6 +40,7 @@ impl ExternalCalls for Runner {
         order: Order,
         lane: Lane,
         events: Vec<(EventId, Event)>,
+        origin: Origin,
         now: Time,
     ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { banks, sender } = self.clone();
@@ -47,7 +49,7 @@ impl ExternalCalls for Runner {
                 Some(sender) if order.kind() == AccountKind::Endpoint => {
                     sender.send(order, lane, events, now).await
                 }
-                Some(_) | None => banks.run(&order, now).await,
+                Some(_) | None => banks.run(&order, origin, now).await,
             }
         }
         .boxed()

@@ -178,7 +178,7 @@ fn options(topology: &Topology) -> Result<Options, Failure> {
     let risk = topology.risk.as_ref().map(|spec| crate::risk::engine(spec, directory));
     Ok(Options {
         banks: topology.known_banks(),
-        card_banks: bank::card_banks(&topology.banks, directory)?,
+        card_banks: bank::card_banks(topology)?,
         tariff: topology.tariff(),
         callbacks: topology.callbacks()?,
         passwords: passwords.transpose()?,

@@ -323,6 +323,9 @@ impl<A: AccountActor> LeaderState<A> {
                     self.land(key, waiter, Reply::of(answer, share));
                 }
                 (RequestResult::Later { replayed }, _) => self.wait(key, (waiter, replayed)),
+                (RequestResult::CardsWaiting, _) => {
+                    self.land(key, waiter, Reply::Failure(Failure::CardsWaiting));
+                }
                 (RequestResult::NeedsOriginal, _) => self.await_original(waiter, run, place),
             }
         }

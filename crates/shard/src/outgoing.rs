@@ -294,6 +294,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::WholeCut { .. }
         | Command::StateCut { .. }
         | Command::Deny { .. }
+        | Command::Remember { .. }
         | Command::Allow(_)
         | Command::Attached(_)
         | Command::SetMetadata { .. }

@@ -200,6 +200,7 @@ impl Effects {
             | Command::Make { .. }
             | Command::Act { .. }
             | Command::Deny { .. }
+            | Command::Remember { .. }
             | Command::Allow(_)
             | Command::Attached(_)
             | Command::SetMetadata { .. }
@@ -272,6 +273,7 @@ impl Effects {
             | Command::Make { .. }
             | Command::Act { .. }
             | Command::Deny { .. }
+            | Command::Remember { .. }
             | Command::Allow(_)
             | Command::Attached(_)
             | Command::SetMetadata { .. }

@@ -24,6 +24,7 @@ impl ExternalCalls for Outside {
         order: Order,
         lane: Lane,
         events: Vec<(EventId, Event)>,
+        _origin: products::repayment::Origin,
         _now: Time,
     ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { bank, receiver } = self.clone();

@@ -411,6 +411,7 @@ impl Session {
             | Failure::TablesStale
             | Failure::LevelTooLow
             | Failure::BankSilent
+            | Failure::CardsWaiting
             | Failure::RiskChallenged
             | Failure::ListsNotReady
             | Failure::ArchiveUnavailable

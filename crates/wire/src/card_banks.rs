@@ -4,10 +4,15 @@
 use std::fmt::Debug;
 
 use futures::future::BoxFuture;
-use ledger::{Currency, Key, OrderId};
+use ledger::directory::CardGate;
+use ledger::{Currency, Key, OrderId, Time};
+use products::BusinessDate;
 use products::customer::{BankVerdict, Bill, CardFunding, CheckId};
 
-use crate::convert::{CardNumber, HolderSecret};
+use crate::convert::{CardNumber, HolderSecret, ListedPayment};
+
+/// The payments in a page of a bank's list, which one call of a gateway books.
+pub const LIST_PAGE_MAX: usize = 500;
 
 /// Queries banks about their cards, and verifies their callbacks. A bank is identified by its
 /// number in the ledger.
@@ -25,6 +30,17 @@ pub trait CardBanks: Debug + Send + Sync {
     ) -> BoxFuture<'static, BankSaid<BankVerdict>>;
 
     fn bill(&self, bank: u16, token: String) -> BoxFuture<'static, BankSaid<CardBill>>;
+
+    /// Fences the clusters before a restore, and reads a page of what they have asked the bank to pay.
+    fn list(&self, bank: u16, query: ListQuery) -> BoxFuture<'static, Result<ListPage, NoList>>;
+
+    /// A page of a day's file, from the reference that follows `after`. `None` if the bank does not have the file yet.
+    fn file(
+        &self,
+        bank: u16,
+        date: BusinessDate,
+        after: String,
+    ) -> BoxFuture<'static, Option<FilePage>>;
 
     /// Reads a callback: [`BankSaid::NotKnown`] if it is not from the bank, and [`BankSaid::Nothing`] if it changes no order.
     fn hear(&self, bank: u16, news: News<'_>) -> BankSaid<BankNews>;
@@ -78,4 +94,41 @@ pub enum BankSaid<T> {
     NotKnown,
     /// The bank did not answer, or its answer was unreadable.
     Nothing,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListQuery {
+    /// See [`ledger::Directory::restore`].
+    pub restore: u64,
+    pub gate: CardGate,
+    /// The previous page's `next`.
+    pub after: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListPage {
+    /// The restored cluster's epoch.
+    pub epoch: u64,
+    /// The adapter may have lost the payments before this time.
+    pub complete_since: Time,
+    pub payments: Vec<ListedPayment>,
+    pub next: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NoList {
+    /// The adapter lacks the request.
+    Unsupported,
+    /// A later restore has taken over.
+    Fenced,
+    /// There was no usable answer, for this reason.
+    Silent(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FilePage {
+    /// The time up to which the file is complete.
+    pub through: Time,
+    /// Fewer than [`LIST_PAGE_MAX`] on the last page.
+    pub payments: Vec<ListedPayment>,
 }

@@ -47,6 +47,7 @@ mod posting_kind;
 mod posting_totals;
 mod read_all;
 mod reads;
+mod recovery;
 mod refunds;
 mod refusal;
 mod repayment_kinds;
@@ -133,6 +134,7 @@ pub use reads::{
     account, account_id, hold, hold_id, limited_account, money, named_account, page_size, position,
     posting, scoped_key,
 };
+pub use recovery::{Booked, ListedPayment, Pass, gate_opening, recover_payment};
 pub use refunds::{
     NewRefund, RefundId, RefundIdError, refund, refund_id, refund_name, refund_number,
 };
@@ -153,7 +155,7 @@ pub use service_orders::{
 pub use settlement::bank_settlement;
 pub use statement::{Page, get_cursor, put_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
-pub use suspense::{NewClearing, NewCorrection, suspense_case};
+pub use suspense::{NewClearing, NewCorrection, recovered_case, suspense_case};
 pub use transactions::{
     BareIndexes, LegSet, ReversalRequest, dry_run, end_transaction, first_empty_share, forward,
     forwarded_to, forwarding_id, involves, leg_details, new_transaction, omitted_leg, post_part,

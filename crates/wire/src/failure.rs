@@ -102,6 +102,11 @@ pub enum Failure {
         "a running gateway does not know the feature level; restart every gateway with the new release"
     )]
     GatewayTooOld = 19,
+    /// Retry later. The lost cluster may have used a card for the request, and the bank's list is not booked yet.
+    #[error(
+        "the cluster was restored, and cards wait until an operator has run `paycore repayment recover`"
+    )]
+    CardsWaiting = 20,
 }
 
 impl From<Deferral> for Failure {
@@ -139,6 +144,7 @@ impl Failure {
             | Self::TablesStale
             | Self::LevelTooLow
             | Self::BankSilent
+            | Self::CardsWaiting
             | Self::RiskChallenged
             | Self::ListsNotReady
             | Self::ArchiveUnavailable

@@ -72,6 +72,12 @@ impl FixedSettings {
         Vec::from_iter(sorted).join(BESIDE)
     }
 
+    /// The number of every bank that was ever configured.
+    pub fn banks(&self) -> impl Iterator<Item = u16> {
+        let is_number = |key: &str| key.starts_with("banks.") && key.ends_with(".number");
+        self.0.iter().filter(move |(key, _)| is_number(key)).filter_map(|(_, it)| it.parse().ok())
+    }
+
     /// Whether the cluster is a drill, which calls no bank and no webhook.
     #[must_use]
     pub fn is_drill(&self) -> bool {

@@ -6,6 +6,7 @@
 
 mod book;
 mod fault_profile;
+mod fences;
 mod holders;
 mod notifier;
 mod serve;
@@ -60,6 +61,9 @@ pub struct Args {
     /// Serve a day's reconciliation file at any time, instead of from 10:00 the next day
     #[arg(long)]
     files_at_once: bool,
+    /// Answer `POST /recoveries` with 404, as an adapter that keeps no table of payments does
+    #[arg(long)]
+    no_recoveries: bool,
     /// Use the test clock of the cluster at --endpoint instead of this machine's clock
     #[arg(long)]
     test_clock: bool,
@@ -93,6 +97,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         tracing::info!(address = args.listen, payments = book.len(), "listening");
         let bank = serve::Bank::new(secret, book, args.fault_profile.clone(), args.files_at_once);
         let bank = bank.with_notifier(notifier.unwrap_or_else(Notifier::new));
+        let bank = bank.with_recoveries(!args.no_recoveries);
         let bank = bank.with_holders(holders::Holders::new(args.holder.clone()));
         let bank = if args.test_clock {
             bank.with_clock(Clock::Cluster(Box::new(invocation.settings.client.connect_lazy()?)))

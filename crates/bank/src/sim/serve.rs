@@ -19,13 +19,14 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio_rustls::TlsAcceptor;
 
-use super::book::{Book, Reused};
+use super::book::{Book, Refused};
 use super::fault_profile::{FaultProfile, FaultSource, LATER_MS_MAX};
 use super::holders::Holders;
 use super::notifier::Notifier;
 use crate::clock::Clock;
 use crate::protocol::{
-    ANSWER_BYTES_MAX, Answer, CodeCheck, Named, Payment, SIGNATURE, Status, Token,
+    ANSWER_BYTES_MAX, Answer, CodeCheck, Fence, Named, ORIGIN, Origin, Payment, SIGNATURE, Status,
+    Token,
 };
 use crate::signature::Secret;
 
@@ -49,6 +50,7 @@ pub struct Bank {
     holders: Mutex<Holders>,
     faults: Mutex<FaultSource>,
     files_at_once: bool,
+    has_recoveries: bool,
     notifier: Notifier,
     clock: Clock,
 }
@@ -74,6 +76,7 @@ impl Bank {
             holders: Mutex::default(),
             faults,
             files_at_once,
+            has_recoveries: true,
             notifier: Notifier::new(),
             clock: Clock::Wall,
         }
@@ -82,6 +85,10 @@ impl Bank {
     #[must_use]
     pub fn with_clock(self, clock: Clock) -> Self {
         Self { clock, ..self }
+    }
+
+    pub(super) fn with_recoveries(self, has_recoveries: bool) -> Self {
+        Self { has_recoveries, ..self }
     }
 
     pub(super) fn with_holders(self, holders: Holders) -> Self {
@@ -127,33 +134,45 @@ impl Bank {
                 "the signature is missing, wrong or expired\n",
             ));
         };
+        let read = |shown: &HeaderValue| self.secret.check_origin(shown.to_str().ok()?, &nonce);
+        let origin = match head.headers.get(ORIGIN).map(read) {
+            Some(None) => return Ok(said(StatusCode::UNAUTHORIZED, "the origin's MAC is wrong\n")),
+            origin => origin.flatten(),
+        };
         let fault = lock(&self.faults).fault();
         if fault.drops_request {
             return Err(HungUp);
         }
         let now_ms = self.now_ms().await?;
-        let answer = self.act(&head.method, path, &body, now_ms);
-        if at == ("POST", "/payments") {
+        let answer = if at == ("POST", "/payments") {
+            let answer = self.pay(&body, origin, now_ms);
             self.call_back(&body, now_ms).await;
-        }
+            answer
+        } else {
+            self.act(&head.method, path, &body, now_ms)
+        };
         if !fault.delay.is_zero() {
             tokio::time::sleep(fault.delay).await;
         }
         if fault.drops_response { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
     }
 
+    fn pay(&self, body: &Bytes, origin: Option<Origin>, now_ms: u64) -> HttpResponse {
+        let Ok(payment) = serde_json::from_slice::<Payment>(body) else {
+            return said(StatusCode::BAD_REQUEST, "the body is not a valid payment\n");
+        };
+        let decide = || lock(&self.faults).decision();
+        let paid = lock(&self.book).pay(&payment, origin, now_ms, decide);
+        paid.map_or_else(refusal, |status| answered(payment.reference, status))
+    }
+
     fn act(&self, method: &Method, path: &str, body: &Bytes, now_ms: u64) -> HttpResponse {
-        if (method, path) == (&Method::POST, "/payments") {
-            let Ok(payment) = serde_json::from_slice::<Payment>(body) else {
-                return said(StatusCode::BAD_REQUEST, "the body is not a valid payment\n");
+        if (method, path) == (&Method::POST, "/recoveries") && self.has_recoveries {
+            let Ok(asked) = serde_json::from_slice(body) else {
+                return said(StatusCode::BAD_REQUEST, "the body is not a valid recovery\n");
             };
-            let decide = || lock(&self.faults).decision();
-            return match lock(&self.book).pay(&payment, now_ms, decide) {
-                Ok(status) => answered(payment.reference, status),
-                Err(Reused) => {
-                    said(StatusCode::CONFLICT, "the reference belongs to a different payment\n")
-                }
-            };
+            let page = lock(&self.book).recover(&asked, now_ms);
+            return page.map_or_else(refusal, |page| json(StatusCode::OK, &page));
         }
         if (method, path) == (&Method::POST, "/cards") {
             let Ok(Named { number }) = serde_json::from_slice(body) else {
@@ -238,6 +257,18 @@ impl Bank {
 
 fn lock<T>(shared: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn refusal(why: Refused) -> HttpResponse {
+    match why {
+        Refused::Reused => {
+            said(StatusCode::CONFLICT, "the reference belongs to a different payment\n")
+        }
+        Refused::Fenced => json(StatusCode::CONFLICT, &Fence::Fenced),
+        Refused::Unwritten => {
+            said(StatusCode::INTERNAL_SERVER_ERROR, "the data file cannot be written\n")
+        }
+    }
 }
 
 fn answered(reference: String, status: Status) -> HttpResponse {

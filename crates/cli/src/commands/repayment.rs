@@ -3,6 +3,7 @@
 mod bill;
 mod list;
 mod reconcile;
+mod recover;
 mod suspense;
 
 use std::time::Duration;
@@ -43,6 +44,7 @@ enum Command {
     List(list::Args),
     Resolve(Resolve),
     Reconcile(reconcile::Args),
+    Recover(recover::Args),
     Suspense(suspense::Args),
     Clear(Clear),
 }
@@ -191,6 +193,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         }),
         Command::List(args) => list::run(args, &context),
         Command::Reconcile(args) => reconcile::run(args, invocation),
+        Command::Recover(args) => recover::run(args, &context),
         Command::Suspense(_) => suspense::run(invocation),
         Command::Clear(args) => {
             let whose = (context.account(&args.account)?, args.collect);

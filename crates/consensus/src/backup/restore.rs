@@ -66,11 +66,6 @@ pub enum RestoreError {
         "a backup cannot be restored into a cluster with a test clock; remove [test_clock] from the topology"
     )]
     TestClock,
-    /// Groups of several shards need feature level 3.
-    #[error(
-        "the backup is at feature level {0}, and `groups` needs level 3; restore the first node without --restore-id, which raises it"
-    )]
-    LevelTooLow(u32),
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error("the log: {0}")]
@@ -88,12 +83,18 @@ pub struct Restored {
     pub digest: u128,
 }
 
-/// A feature whose level the restored cluster has from its first entry, although the backup's is lower.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What a cluster that will serve has from its first entry: the level of [`Self::RULES`], and a shut gate for each bank. It must be the same on all nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Raise {
-    pub feature: Feature,
-    /// The time of the restore, which must be the same on all nodes.
+    /// The time of the restore. The backup's counts if it is later.
     pub at: Time,
+    /// The number of every bank that the cluster has had, and whether the topology still has it.
+    pub banks: BTreeMap<u16, bool>,
+}
+
+impl Raise {
+    /// The newest rules that a restore depends on.
+    pub const RULES: Feature = Feature::CardRecovery;
 }
 
 /// Builds one node's data directory. `folders` has one folder per shard, with the meta group's
@@ -102,7 +103,7 @@ pub fn restore_node(
     config: &NodeConfig,
     id: RestoreId,
     folders: &[Folder],
-    raise: Option<Raise>,
+    raise: Option<&Raise>,
     finish: impl FnOnce() -> io::Result<()>,
 ) -> Result<Vec<Restored>, RestoreError> {
     let node = config.node_id;
@@ -111,14 +112,6 @@ pub fn restore_node(
     }
     if config.test_clock.is_some() {
         return Err(RestoreError::TestClock);
-    }
-    let has_groups = config.groups.is_some_and(|groups| groups < config.shards.count());
-    if let Some(level) = folders
-        .last()
-        .map(Folder::level)
-        .filter(|level| has_groups && raise.is_none() && !Feature::Scaling.is_on_at(*level))
-    {
-        return Err(RestoreError::LevelTooLow(level));
     }
     let dir = &config.data_dir;
     if RealFiles.list(dir)?.iter().any(|entry| !entry.name.starts_with(WORK_PREFIX)) {
@@ -159,9 +152,13 @@ pub fn restore_node(
 }
 
 /// Writes the records that every shard must have before its first entry.
-fn begin_meta(meta: &mut Ledger, id: RestoreId, raise: Option<Raise>) {
-    if let Some(Raise { feature, at }) = raise {
-        meta.raise_restored(feature, at);
+fn begin_meta(meta: &mut Ledger, id: RestoreId, raise: Option<&Raise>) {
+    if let Some(Raise { at, banks }) = raise {
+        let at = meta.now().max(*at);
+        meta.raise_restored(Raise::RULES, at);
+        banks
+            .iter()
+            .for_each(|(bank, is_configured)| meta.shut_card_gate(*bank, *is_configured, at));
     }
     meta.mark_restore(id.number());
 }
@@ -208,7 +205,7 @@ struct Beginning<'a> {
     config: &'a NodeConfig,
     id: RestoreId,
     folders: &'a [Folder],
-    raise: Option<Raise>,
+    raise: Option<&'a Raise>,
     /// The meta group after [`begin_meta`]. A node needs that even if it has no replica of it.
     meta: Ledger,
 }
@@ -250,6 +247,10 @@ impl Beginning<'_> {
             begin_meta(&mut ledger, self.id, self.raise);
             self.replace_nodes(&mut ledger);
         } else {
+            // A raise sends messages to some orders, and must know their products.
+            if ledger.directory().level() < self.meta.directory().level() {
+                ledger = ledger.with_products(self.config.products);
+            }
             ledger.adopt_directory(&self.meta);
         }
         if let Some(guard) = self.config.products.guard() {
@@ -296,15 +297,18 @@ impl Beginning<'_> {
         log_id(0, self.id.start_index(backup_index))
     }
 
-    /// The disk id of a restored node. Nodes that were restored into different groups, placements or
-    /// levels must refuse each other too, or a shard could have two owners or two states.
+    /// The disk id of a restored node. Nodes that were restored into different groups, placements,
+    /// levels or gates must refuse each other too, or a shard could have two owners or two states.
     fn disk(&self, node: u64) -> DiskId {
         let groups = self
             .groups()
             .filter(|group| group.epoch() > 0)
             .map(|group| u128::from(group.to_bits()));
-        let level = self.raise.map(|raise| u128::from(raise.feature.level()));
-        let layout = groups.chain(level).chain([fingerprint(self.config).into()]);
+        let banks = self.raise.iter().flat_map(|raise| &raise.banks);
+        let gates =
+            banks.map(|(bank, is_configured)| u128::from(*bank) << 1 | u128::from(*is_configured));
+        let level = self.raise.map(|_| u128::from(Raise::RULES.level()));
+        let layout = groups.chain(level).chain(gates).chain([fingerprint(self.config).into()]);
         self.id.disk(node, self.folders.iter().map(Folder::digest).chain(layout))
     }
 

@@ -96,6 +96,7 @@ const fn is_transient(failure: Failure) -> bool {
         | Failure::TablesStale
         | Failure::LevelTooLow
         | Failure::BankSilent
+        | Failure::CardsWaiting
         | Failure::RiskChallenged
         | Failure::ListsNotReady
         | Failure::ArchiveUnavailable

@@ -18,6 +18,14 @@ use crate::auth::Grant;
 use crate::reads::ReadOptions;
 use crate::write::{Caller, OperatorWrite, Sign, WriteError, WriteResult};
 
+/// What must hear against which account a payment that a restore may have lost is cleared.
+enum LostPayment {
+    /// See [`NewClearing::assign`].
+    Doubted([Intent; 2]),
+    /// See [`NewClearing::stop`].
+    ByClock([Intent; 2]),
+}
+
 impl Api {
     /// Creates a repayment, then pays it.
     pub(crate) async fn create_repayment(
@@ -170,13 +178,27 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let new = NewClearing::read(asked, grant.context(), &self.banks).map_err(refused)?;
-        let (stop, [make, clear]) = self.clearing(&new, caller.deadline).await?;
+        let (lost, [make, clear]) = self.clearing(&new, caller.deadline).await?;
         let case = (make.request.tenant, OrderId::from_u128(make.request.command.subject()));
         let made = self.writer.send(grant.attribute(make), caller.deadline).await;
         made.or_ignore(Rejection::OrderExists)?;
         // This comes before the money, which a protected or empty wallet may not give yet.
-        if let Some(stop) = stop {
-            self.stop_repeats(stop.map(|it| grant.attribute(it)), case, caller.deadline).await?;
+        let attributed = |intents: [Intent; 2]| intents.map(|it| grant.attribute(it));
+        match lost {
+            Some(LostPayment::Doubted(assign)) => {
+                if let Some(paid) =
+                    self.assign(attributed(assign), case, &clear, caller.deadline).await?
+                {
+                    return Ok(v1::Posted {
+                        resource: wire::convert::repayment_name(case.1.into()),
+                        ..paid
+                    });
+                }
+            }
+            Some(LostPayment::ByClock(stop)) => {
+                self.stop_repeats(attributed(stop), case, caller.deadline).await?
+            }
+            None => {}
         }
         let cleared = self.writer.send(grant.attribute(clear), caller.clone()).await;
         if let Some(pay) = new.by_closure(case.1)
@@ -186,6 +208,36 @@ impl Api {
             return Ok(paid.or_missing(Rejection::AccountClosed)?);
         }
         Ok(cleared?)
+    }
+
+    /// Tells a lost payment's doubt whose it is, unless the case has been cleared. Returns the outcome if what the
+    /// doubt held has paid the case, so that `clear` must not follow.
+    async fn assign(
+        &self,
+        intents: [Intent; 2],
+        (tenant, case): (TenantId, OrderId),
+        clear: &Intent,
+        deadline: Instant,
+    ) -> Result<Option<v1::Posted>, Status> {
+        if self.reads.is_known(&clear.request.scoped_key(), deadline).await? {
+            return Ok(None);
+        }
+        let is_open = || async move {
+            let read = self.reads.order(tenant.into(), case, ReadOptions::fresh(deadline)).await;
+            read.map(|(case, ..)| case.ended_at.is_none() && case.due.is_none())
+        };
+        let was_open = is_open().await?;
+        for intent in intents {
+            if !was_open && !self.reads.is_known(&intent.request.scoped_key(), deadline).await? {
+                continue;
+            }
+            let assigned = self.writer.send(intent, deadline).await;
+            if !assigned.is_rejected(Rejection::OrderNotFound) {
+                let assigned = assigned?;
+                return Ok((!is_open().await?).then_some(assigned));
+            }
+        }
+        Ok(None)
     }
 
     /// Does nothing if the case has been cleared, perhaps against another account.
@@ -219,12 +271,19 @@ impl Api {
         &self,
         new: &NewClearing,
         deadline: Instant,
-    ) -> Result<(Option<[Intent; 2]>, [Intent; 2]), Status> {
+    ) -> Result<(Option<LostPayment>, [Intent; 2]), Status> {
         for &(tenant, id) in &new.bookings {
             match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
                 Ok((booked, now, position)) => {
                     if let Some(intents) = new.after(&booked, now) {
-                        return Ok((new.stop(&booked, position.index, now), intents));
+                        let directory = self.reads.directory_copy();
+                        let lost = if directory.card_gates().next().is_some() {
+                            new.assign(&booked).map(LostPayment::Doubted)
+                        } else {
+                            let restored = directory.restored_by_clock(position.index, now);
+                            new.stop(&booked, restored, now).map(LostPayment::ByClock)
+                        };
+                        return Ok((lost, intents));
                     }
                 }
                 Err(status) if status.code() == Code::NotFound => {}
@@ -329,6 +388,14 @@ impl Repayments for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         self.settle_bank_day(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn recover_cards(
+        &self,
+        call: Request<v1::RecoverCardsRequest>,
+    ) -> Result<Response<v1::RecoverCardsResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_write(&call)?;
+        self.recover(&grant, call.get_ref(), deadline).await.map(Response::new)
     }
 
     async fn list_repayments(

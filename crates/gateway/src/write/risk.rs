@@ -326,6 +326,7 @@ pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::StateCut { .. }
         | Command::Make { .. }
         | Command::Deny { .. }
+        | Command::Remember { .. }
         | Command::Allow(_)
         | Command::Attached(_)
         | Command::SetMetadata { .. }

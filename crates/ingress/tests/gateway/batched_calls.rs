@@ -28,6 +28,23 @@ use crate::support::{Cluster, said, transfer, wanted, within, yuan};
 struct Bank;
 
 impl CardBanks for Bank {
+    fn list(
+        &self,
+        _: u16,
+        _: wire::card_banks::ListQuery,
+    ) -> BoxFuture<'static, Result<wire::card_banks::ListPage, wire::card_banks::NoList>> {
+        Box::pin(async { Err(wire::card_banks::NoList::Unsupported) })
+    }
+
+    fn file(
+        &self,
+        _: u16,
+        _: products::BusinessDate,
+        _: String,
+    ) -> BoxFuture<'static, Option<wire::card_banks::FilePage>> {
+        Box::pin(async { None })
+    }
+
     fn token(&self, _: u16, _: CardNumber) -> BoxFuture<'static, BankSaid<CardToken>> {
         ready(BankSaid::This(CardToken { token: "tok_1".into(), funding: None })).boxed()
     }

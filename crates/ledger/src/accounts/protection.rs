@@ -24,6 +24,7 @@ use crate::model::account_kind::AccountKind;
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::Key;
+use crate::model::slots::Slot;
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::{Effect, Report, Step};
@@ -53,6 +54,9 @@ pub trait Guard {
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool;
 
     fn has_password(&self, record: &Order) -> bool;
+
+    /// Whether the record has bound the card with this token.
+    fn has_card(&self, record: &Order, bank: u16, token: &str) -> bool;
 
     /// Whether the record has something that only a person's account has.
     fn is_personal(&self, record: &Order) -> bool;
@@ -195,7 +199,18 @@ impl Directory {
     }
 }
 
-impl Present<'_> {
+impl<'a> Present<'a> {
+    /// The account of a slot that has a card, if exactly one has. It reads every record of the slot, and so is only for recovery.
+    #[must_use]
+    pub fn card_holder(self, slot: Slot, bank: u16, token: &str) -> Option<&'a Account> {
+        let accounts = self.ledger.orders.with_records().filter(|id| id.slot() == slot);
+        let mut holders = accounts.filter_map(|id| self.account(id)).filter(|account| {
+            let record = self.ledger.record_of(account);
+            record.is_some_and(|(guard, record)| guard.has_card(&record, bank, token))
+        });
+        holders.next().filter(|_| holders.next().is_none())
+    }
+
     /// Whether an account of this shard is a protected wallet.
     #[must_use]
     pub fn is_protected(self, account: AccountId) -> bool {

@@ -2,6 +2,7 @@
 
 use crate::accounts::account::Account;
 use crate::cross_shard::dispatch::Dispatch;
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, HoldId, OrderId};
@@ -126,7 +127,10 @@ impl Ledger {
             Command::Act { order, action } => {
                 return self.run_action(position, request, *order, action, fetched);
             }
-            Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
+            Command::Remember { .. } if self.has(Feature::CardRecovery) => {}
+            Command::Backfill { .. } | Command::Remember { .. } => {
+                return Err(Rejection::InvalidCommand);
+            }
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry, fetched)?,
             Command::Deny { subject, .. } => {
                 self.index_denial(*tenant, *subject, request.key);

@@ -101,6 +101,7 @@ impl Ledger {
             | Command::WholeCut { .. }
             | Command::StateCut { .. }
             | Command::Deny { .. }
+            | Command::Remember { .. }
             | Command::Allow(_)
             | Command::Attached(_)
             | Command::SetMetadata { .. }

@@ -142,6 +142,9 @@ impl Ledger {
         if self.needs_original(request, fetched) {
             return Err(RequestResult::NeedsOriginal);
         }
+        if self.directory.has_card_gates() && self.waits_for_cards(request) {
+            return Err(RequestResult::CardsWaiting);
+        }
         // The outcome of a key from before the retention cut-off may have been deleted.
         let cut_off = self.retention.cut_off();
         let is_too_old = |made| cut_off > Time(0) && made < cut_off.plus_ms(KEY_SKEW_MS);
@@ -210,6 +213,7 @@ impl Ledger {
         self.end_signed();
         self.output.owner = None;
         self.output.reported_payees = None;
+        self.output.receipt = None;
         if !(is_done && request.command.is_reported()) {
             return false;
         }
@@ -233,8 +237,12 @@ impl Ledger {
         attempt: &Attempt<'_>,
         result: Result<(), Rejection>,
     ) -> Outcome {
-        let outcome =
-            result.map(|()| Posted { transfer: self.transfer_at(attempt.position), at: self.now });
+        let outcome = result.map(|()| {
+            if let Command::Remember { posted, .. } = attempt.request.command {
+                return posted;
+            }
+            Posted { transfer: self.transfer_at(attempt.position), at: self.now }
+        });
         let is_forgotten = |why: Rejection| {
             matches!(why, Rejection::MethodNotEnabled | Rejection::TableChanged)
                 || why.deferral().is_some()

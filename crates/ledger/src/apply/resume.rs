@@ -41,6 +41,10 @@ impl Ledger {
         let Some(pending) = self.channels.take_answered(&suspended_at, line) else { return };
         self.orders.unpin(line);
         let (key, fingerprint) = (pending.scoped, pending.fingerprint);
+        if self.directory.has_card_gates() && self.waits_for_cards(request) {
+            // It was waiting in the backup, so its caller is gone, and the lost cluster may have paid it. The key becomes free.
+            return self.output.finals.push((key, Err(Rejection::TooManyPending)));
+        }
         let attempt = Attempt { position, request, key, fingerprint, fetched };
         self.begin_signed(request);
         self.note_reported_payees(request);

@@ -147,6 +147,7 @@ impl Ledger {
             | Name::CredentialCutOff(_)
             | Name::KeyIssuer(_)
             | Name::Restore
+            | Name::NoteKey
             | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),
@@ -196,6 +197,7 @@ impl Ledger {
             Name::ApiKey(_) | Name::Alias(..) | Name::Table(..) => {
                 (!is_taken).then_some(()).ok_or(Rejection::NameTaken)
             }
+            Name::CardGate(bank) => self.directory.check_opening(*bank, record),
             Name::ClosedThrough(_) => self.check_period_end(record),
             Name::Level => self.check_raise(record),
         }

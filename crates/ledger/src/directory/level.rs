@@ -180,6 +180,7 @@ impl Command {
             }
             Self::Transaction { action, .. } => action.feature().level(),
             Self::OperatorFreeze { .. } => Feature::OperatorFreezes.level(),
+            Self::Remember { .. } => Feature::CardRecovery.level(),
             Self::Backfill { .. } => Feature::Journals.level(),
             Self::Audit { .. } => Feature::AuditLog.level(),
             Self::SetMetadata { .. } => Feature::Attachments.level(),
@@ -212,6 +213,9 @@ const fn level_of_change(name: &Name, record: &Record) -> u32 {
     let feature = match (name, record) {
         (Name::CredentialCutOff(_) | Name::RevokedKey(..) | Name::KeyIssuer(_), _)
         | (_, Record::Leaked) => Feature::LeakedKeys,
+        (Name::CardGate(_) | Name::NoteKey, _) | (_, Record::CardGate(_) | Record::Secret(_)) => {
+            Feature::CardRecovery
+        }
         (Name::Restore, _) => Feature::RestoredAccess,
         (_, Record::RuleFile(_) | Record::FraudReport(_) | Record::Withdrawn(_)) => {
             Feature::RiskRules

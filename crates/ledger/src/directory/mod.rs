@@ -23,6 +23,7 @@
 
 mod aliases;
 mod billers;
+mod card_gates;
 mod changes;
 mod dated;
 mod envelope_move;
@@ -39,8 +40,9 @@ mod state;
 pub use crate::feature::LEVEL_NEXT;
 pub use crate::feature::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX};
 pub use crate::protocol::directory::{
-    ADDRESS_BYTES_MAX, ApiKeyRecord, ERASED_TRAIL, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord,
-    Placement, Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX, TenantRecord, is_name,
+    ADDRESS_BYTES_MAX, ApiKeyRecord, CardGate, ERASED_TRAIL, GateState, MEMBERS_MAX,
+    NAME_BYTES_MAX, Name, NodeRecord, Placement, Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX,
+    TenantRecord, is_name,
 };
 pub use crate::protocol::risk::{FraudReport, REPORT_MS, RULE_PARTS_MAX, Reporter, RuleFile};
 pub use fraud_reports::{FraudReports, REPORTS_MAX};

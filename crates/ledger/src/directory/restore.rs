@@ -14,6 +14,15 @@ impl Directory {
     pub fn restore(&self) -> u64 {
         self.number(&Name::Restore).unwrap_or(0)
     }
+
+    /// When the log with this index was restored, if that was below [`Feature::CardRecovery`], and 0 otherwise. Such a cluster has no
+    /// gates, so its cards go by the clock, also after a raise.
+    #[inline]
+    #[must_use]
+    pub fn restored_by_clock(&self, index: u64, now: Time) -> Time {
+        let at = Time::of_restore(index, now);
+        if at > Time(0) && self.restore() == 0 { at } else { Time(0) }
+    }
 }
 
 impl Ledger {

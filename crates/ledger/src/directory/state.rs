@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 
 use super::fraud_reports::{ALL_REPORTS_MAX, FraudReports};
 use super::rule_files::Compiled;
-use super::{LEVEL_FIRST, NodeRecord, Placement};
+use super::{CardGate, LEVEL_FIRST, NodeRecord, Placement};
 use crate::feature::Feature;
 use crate::hash;
 use crate::model::id::{AccountId, TenantId, Time};
@@ -56,6 +56,8 @@ pub struct Directory {
     isolates_tenants: bool,
     /// Cached, because every payment reads it.
     level: Option<u32>,
+    /// By bank. Cached, because every request reads whether there are any.
+    pub(super) card_gates: BTreeMap<u16, CardGate>,
 }
 
 /// The directory's state other than its records.
@@ -300,6 +302,9 @@ impl Directory {
         } else if let Name::FraudReport(tenant, by, place) = name {
             let report = if let Record::FraudReport(it) = &record { Some(**it) } else { None };
             self.reports.entry((tenant, by)).or_default().put(place, report);
+        }
+        if let (Name::CardGate(bank), Record::CardGate(gate)) = (&name, &record) {
+            self.card_gates.insert(*bank, *gate);
         }
         self.records.insert(name, (version, record));
         self.isolates_tenants = match self.get(&Name::AllTenants) {

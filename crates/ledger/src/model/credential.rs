@@ -41,6 +41,12 @@ impl ScopedKey {
     pub fn spare(self, credential: Option<CredentialKind>) -> Self {
         self.flipped(credential.map_or(0b11, CredentialKind::bits) << VARIANT_SHIFT)
     }
+
+    /// The key of which this is a [spare](Self::spare), or else this key.
+    pub(crate) const fn original(self) -> Self {
+        let variant = (self.key.to_u128() >> VARIANT_SHIFT) & 0b11;
+        self.flipped((variant ^ 0b10) << VARIANT_SHIFT)
+    }
 }
 
 #[cfg(test)]

@@ -264,6 +264,11 @@ impl Orders {
         self.linked.with_record.contains(account)
     }
 
+    /// The accounts that have a record, in an order that differs between replicas.
+    pub(crate) fn with_records(&self) -> impl Iterator<Item = AccountId> {
+        self.linked.with_record.iter().copied()
+    }
+
     pub(crate) fn is_any_followed(&self) -> bool {
         !self.linked.followed.is_empty()
     }

@@ -26,7 +26,7 @@ use crate::orders::step::{Report, Step};
 use crate::orders::unclaimed::Unclaimed;
 use crate::privacy::TextRules;
 use crate::protocol::audit::Privileged;
-use crate::protocol::batch::Command;
+use crate::protocol::batch::{Command, KeyReceipt};
 use crate::protocol::child::{Family, Parent};
 use crate::protocol::outcome::Posted;
 use crate::protocol::rejection::Rejection;
@@ -67,6 +67,18 @@ pub trait Product {
     /// currency. The order gets [`Trigger::Received`] with an empty body; a rejection creates nothing.
     fn is_made_by_message(&self) -> bool {
         false
+    }
+
+    /// The tenant and currency of the order that a tenant's action creates, if no tenant has it. The order gets
+    /// [`Trigger::Asked`] with an empty body; a rejection creates nothing.
+    fn made_by_action(
+        &self,
+        _tenant: TenantId,
+        _order: OrderId,
+        _action: &[u8],
+        _present: Present<'_>,
+    ) -> Option<(TenantId, Currency)> {
+        None
     }
 
     /// Returns a function that finds an account's orders, for a sub-kind whose ids are derived from
@@ -189,8 +201,18 @@ pub trait Products: EventRules + Debug + Send + Sync {
         None
     }
 
-    /// Checks the key of a new request in a cluster that was [restored](Present::restored). It comes before every other rule,
-    /// because any other rejection would tell the caller that the request has moved no money.
+    /// Whether a new request may use a card whose [gate](crate::directory::CardGate) is shut.
+    fn waits_for_cards(
+        &self,
+        _tenant: TenantId,
+        _order: OrderId,
+        _input: Input<'_>,
+        _present: Present<'_>,
+    ) -> bool {
+        false
+    }
+
+    /// Checks the key of a new request in a cluster that was [restored without gates](Present::restored), before every other rule.
     ///
     /// # Errors
     /// [`Rejection::KeyTooOld`] if the request could repeat what the lost cluster has done outside the ledger.
@@ -441,11 +463,19 @@ impl<'a> Present<'a> {
         self.transfer
     }
 
-    /// When this cluster was restored from a backup. It is 0 if it never was, or if its level has no rules for that.
+    /// [`Directory::restored_by_clock`], and 0 at a level that has no rules for that.
     #[must_use]
     pub fn restored(self) -> Time {
-        let has_rules = self.has(Feature::RestoredSchedules);
-        if has_rules { Time::of_restore(self.transfer.index, self.now) } else { Time(0) }
+        if !self.has(Feature::RestoredSchedules) {
+            return Time(0);
+        }
+        self.directory.restored_by_clock(self.transfer.index, self.now)
+    }
+
+    /// The key and outcome of the request that is creating a bank payment. `None` if a deadline or a message does.
+    #[must_use]
+    pub fn receipt(self) -> Option<KeyReceipt> {
+        self.ledger.output.receipt.as_deref().copied()
     }
 
     /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.

@@ -215,6 +215,13 @@ impl Step {
         };
     }
 
+    /// Whether the step creates an order of this kind.
+    pub(crate) fn makes(&self, wanted: OrderKind) -> bool {
+        self.effects.iter().any(|effect| {
+            matches!(effect, Effect::Make(Making { kind, .. }) | Effect::MakeUnpaid(kind, _) if *kind == wanted)
+        })
+    }
+
     pub(crate) fn answers_later(&self) -> bool {
         self.effects.iter().any(|effect| matches!(effect, Effect::AnswerLater))
     }

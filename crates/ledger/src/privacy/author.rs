@@ -90,6 +90,9 @@ impl Ledger {
         if stored == UNKNOWN_ALIAS {
             return deletes_alias(command);
         }
+        if self.has(Feature::CardRecovery) && stored == command.receipt_fingerprint() {
+            return true;
+        }
         self.keys.is_fingerprint(stored, plain, self.books.shard).unwrap_or_else(|| {
             deletes_alias(command)
                 || self.person_of(command, fetched).map(Person::of)

@@ -33,6 +33,7 @@ pub(super) enum Purpose {
     Fingerprint,
     Key,
     Seed,
+    Notes,
 }
 
 /// How a wallet's text is stored.
@@ -115,9 +116,7 @@ impl<'a> Ciphertext<'a> {
     }
 
     pub(super) fn decrypt(self, secret: Secret) -> Option<Vec<u8>> {
-        let (mac, mut plain) = (secret.mac(), self.body.to_vec());
-        mac.stream(self.tag, &mut plain);
-        (mac.derive(Purpose::Tag, &plain) == self.tag).then_some(plain)
+        secret.mac().decrypt(self.tag, self.body)
     }
 }
 
@@ -143,19 +142,28 @@ impl ExpandedKey {
     /// Appends the ciphertext.
     pub(crate) fn encrypt(&self, plain: &[u8], to: &mut Vec<u8>) {
         let Self { id: KeyId { person, shard }, mac } = self;
-        let tag = mac.derive(Purpose::Tag, plain);
-        for part in [person.0.as_slice(), &shard.to_le_bytes(), &tag] {
-            to.extend_from_slice(part);
-        }
-        let head = to.len();
-        to.extend_from_slice(plain);
-        mac.stream(tag, to.split_at_mut(head).1);
+        to.extend_from_slice(&person.0);
+        to.extend_from_slice(&shard.to_le_bytes());
+        mac.encrypt(plain, to);
     }
 }
 
 impl Secret {
     pub(super) fn derive<const N: usize>(self, purpose: Purpose, input: &[u8]) -> [u8; N] {
         self.mac().derive(purpose, input)
+    }
+
+    /// The tag and the encrypted bytes, in URL-safe Base64.
+    pub(crate) fn seal(self, plain: &[u8]) -> String {
+        let mut sealed = Vec::with_capacity(plain.len().saturating_add(TAG_BYTES));
+        self.mac().encrypt(plain, &mut sealed);
+        URL_SAFE_NO_PAD.encode(sealed)
+    }
+
+    pub(crate) fn open(self, sealed: &str) -> Option<Vec<u8>> {
+        let bytes = URL_SAFE_NO_PAD.decode(sealed).ok()?;
+        let (tag, body) = bytes.split_first_chunk()?;
+        self.mac().decrypt(*tag, body)
     }
 
     fn mac(self) -> KeyedMac {
@@ -171,6 +179,21 @@ impl KeyedMac {
     fn derive<const N: usize>(&self, purpose: Purpose, input: &[u8]) -> [u8; N] {
         let mac = self.0.clone().chain_update([purpose as u8]).chain_update(input).finalize();
         *mac.into_bytes().first_chunk().expect("nothing longer than a SHA-256 is derived")
+    }
+
+    /// Appends the tag and the encrypted bytes.
+    fn encrypt(&self, plain: &[u8], to: &mut Vec<u8>) {
+        let tag: [u8; TAG_BYTES] = self.derive(Purpose::Tag, plain);
+        to.extend_from_slice(&tag);
+        let head = to.len();
+        to.extend_from_slice(plain);
+        self.stream(tag, to.split_at_mut(head).1);
+    }
+
+    fn decrypt(&self, tag: [u8; TAG_BYTES], body: &[u8]) -> Option<Vec<u8>> {
+        let mut plain = body.to_vec();
+        self.stream(tag, &mut plain);
+        (self.derive(Purpose::Tag, &plain) == tag).then_some(plain)
     }
 
     fn stream(&self, tag: [u8; TAG_BYTES], bytes: &mut [u8]) {

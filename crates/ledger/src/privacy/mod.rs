@@ -44,7 +44,7 @@ impl Ledger {
     /// Whether the leader should propose [`crate::AuditEntry::Entropy`].
     #[must_use]
     pub fn needs_entropy(&self) -> bool {
-        self.has(Feature::Erasure) && self.keys.needs_entropy(self.now)
+        self.has(Feature::Erasure) && (self.keys.needs_entropy(self.now) || self.needs_note_key())
     }
 
     pub(crate) fn add_entropy(&mut self, entropy: Secret) -> Result<(), Rejection> {
@@ -52,6 +52,9 @@ impl Ledger {
             return Err(Rejection::InvalidCommand);
         }
         self.keys.add_entropy(entropy, self.now);
+        if self.needs_note_key() {
+            self.keep_note_key(Secret(entropy.derive(cipher::Purpose::Notes, &[])));
+        }
         Ok(())
     }
 

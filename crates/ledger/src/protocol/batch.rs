@@ -20,6 +20,7 @@ mod attachments;
 mod creation;
 mod deferred;
 mod delivery;
+mod receipt;
 mod run;
 mod signature;
 mod transfer;
@@ -30,6 +31,7 @@ pub use self::allowed::Allowed;
 pub use self::attachments::{Attached, Attachments, PairTag};
 pub use self::creation::Creation;
 pub use self::deferred::{Deferral, Deferred};
+pub use self::receipt::KeyReceipt;
 pub use self::run::RunWriter;
 pub use self::signature::{DeviceKeyId, SIGNED_MS_MAX, Signature, Signed};
 use crate::collections::prefetch::prefetch;
@@ -42,6 +44,7 @@ use crate::protocol::audit::AuditEntry;
 use crate::protocol::backfill::BackfillStep;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::message::Message;
+use crate::protocol::outcome::Posted;
 use crate::protocol::transaction::TransactionAction;
 use crate::protocol::treasury::IncomePayout;
 use crate::{codec, hash};
@@ -263,6 +266,8 @@ pub enum Command {
         subject: u128,
         action: Box<TransactionAction>,
     },
+    /// Stores the outcome that the key had in the cluster that was lost, unless it has one. See [`KeyReceipt`]. Needs feature level 6.
+    Remember { subject: u128, operation: Operation, fingerprint: u128, posted: Posted },
     /// Gives an active hold another deadline, counted from now.
     #[cfg(next_level)]
     Extend {
@@ -328,7 +333,7 @@ impl Command {
             Self::Make { .. } => Operation::Make,
             Self::Act { .. } | Self::SetMetadata { .. } | Self::SetLimit { .. } => Operation::Act,
             Self::Transaction { action, .. } => action.operation(),
-            Self::Deny { operation, .. } => *operation,
+            Self::Deny { operation, .. } | Self::Remember { operation, .. } => *operation,
             Self::Allow(allowed) => allowed.operation,
             Self::Attached(attached) => attached.operation,
             Self::Defer(deferred) => deferred.deferral.operation(),
@@ -374,6 +379,9 @@ impl Command {
             Self::Attached(attached) => {
                 attached.attachments.original.is_some() || attached.command.is_internal()
             }
+            Self::Remember { operation, .. } => {
+                !matches!(operation, Operation::Transfer | Operation::Make | Operation::Act)
+            }
             // The risk engine judges only these operations.
             Self::Deny { operation, .. } => {
                 !matches!(operation, Operation::Transfer | Operation::Hold | Operation::Act)
@@ -413,6 +421,7 @@ impl Command {
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
             | Self::Deny { .. }
+            | Self::Remember { .. }
             | Self::Defer(_)
             | Self::SetMetadata { .. }
             | Self::SetLimit { .. }
@@ -445,7 +454,9 @@ impl Command {
             | Self::Close { account } => account.to_u128(),
             Self::Transfer { debit, .. } | Self::Hold { debit, .. } => debit.to_u128(),
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),
-            Self::Deny { subject, .. } | Self::Transaction { subject, .. } => *subject,
+            Self::Deny { subject, .. }
+            | Self::Remember { subject, .. }
+            | Self::Transaction { subject, .. } => *subject,
             Self::Allow(allowed) => allowed.subject,
             Self::Attached(attached) => attached.subject,
             Self::Defer(deferred) => deferred.payer.to_u128(),
@@ -842,7 +853,7 @@ fn command_fingerprint(command: &Command, encoded: &[u8]) -> u128 {
     if let Command::Attached(attached) = command {
         return attached.fingerprint();
     }
-    if let Command::Deny { fingerprint, .. } = *command {
+    if let Command::Deny { fingerprint, .. } | Command::Remember { fingerprint, .. } = *command {
         return fingerprint;
     }
     if let Command::Allow(_) = command {

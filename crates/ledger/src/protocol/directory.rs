@@ -5,6 +5,7 @@ use bincode::{Decode, Encode};
 use crate::model::amount::{AMOUNT_MAX, Currency};
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::value_date::ValueDate;
+use crate::protocol::message::privacy::Secret;
 use crate::protocol::risk::{FraudReport, RULE_PARTS_MAX, Reporter, RuleFile};
 use crate::protocol::setting::Setting;
 
@@ -93,6 +94,10 @@ pub enum Name {
     RulesEnforced(TenantId),
     /// A place in a list of reported payments. The meta group chooses the place.
     FraudReport(TenantId, Reporter, u16),
+    /// Whether a restored cluster may use the cards of the bank with this number. A restore shuts it, and the operator opens it.
+    CardGate(u16),
+    /// The key that seals the notes of bank payments. No command writes it.
+    NoteKey,
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -125,6 +130,41 @@ pub enum Record {
     FraudReport(Box<FraudReport>),
     /// Withdraws a transfer's reports of fraud. It is never stored.
     Withdrawn(TransferId),
+    CardGate(CardGate),
+    Secret(Secret),
+}
+
+/// A bank's standing since the last restore.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct CardGate {
+    /// The epoch that the bank's adapter gave when the gate was last opened. Payments carry it.
+    pub epoch: u64,
+    /// Every shard has all that it did before this log time.
+    pub since: Time,
+    pub restored_at: Time,
+    pub state: GateState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub enum GateState {
+    Shut,
+    /// Shut, for a bank that the topology had dropped. No debt waits for it.
+    Dropped,
+    /// Opened at this time, with all lost payments booked.
+    Opened(Time),
+    /// Opened at this time on the operator's word.
+    Forced(Time),
+}
+
+impl CardGate {
+    /// `None` while it is shut.
+    #[must_use]
+    pub const fn opened_at(&self) -> Option<Time> {
+        match self.state {
+            GateState::Shut | GateState::Dropped => None,
+            GateState::Opened(at) | GateState::Forced(at) => Some(at),
+        }
+    }
 }
 
 /// A node, as it reports itself.
@@ -202,6 +242,7 @@ impl Name {
                 | (Self::MerchantFee(..), Record::Gone)
                 | (Self::Biller(..), Record::Number(_) | Record::Gone)
                 | (Self::ClosedThrough(_), Record::Date(_))
+                | (Self::CardGate(_), Record::CardGate(_))
                 | (Self::Level, Record::Level(_)) => true,
                 (Self::OverdraftCap(..) | Self::LendingCap(..), Record::Number(cap)) => {
                     *cap <= AMOUNT_MAX
@@ -253,6 +294,8 @@ impl Name {
             | Self::MerchantFee(..)
             | Self::Biller(..)
             | Self::KeptMethods(_)
+            | Self::CardGate(_)
+            | Self::NoteKey
             | Self::CredentialCutOff(_)
             | Self::Restore
             | Self::ClosedThrough(_)
@@ -304,6 +347,8 @@ impl Name {
             | Self::MerchantFee(..)
             | Self::Biller(..)
             | Self::KeptMethods(_)
+            | Self::CardGate(_)
+            | Self::NoteKey
             | Self::CredentialCutOff(_)
             | Self::Restore
             | Self::Setting(..)

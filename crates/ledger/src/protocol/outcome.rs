@@ -109,6 +109,8 @@ pub enum RequestResult {
     },
     /// A reversal was not executed, because its original may be [archived](crate::archive).
     NeedsOriginal,
+    /// The request was not executed, because the cluster that was lost may have used a card for it. Its key stays free.
+    CardsWaiting,
 }
 
 impl RequestResult {
@@ -117,7 +119,7 @@ impl RequestResult {
     pub const fn now(&self) -> Option<Answer> {
         match self {
             Self::Now(answer) => Some(*answer),
-            Self::Later { .. } | Self::NeedsOriginal => None,
+            Self::Later { .. } | Self::NeedsOriginal | Self::CardsWaiting => None,
         }
     }
 }

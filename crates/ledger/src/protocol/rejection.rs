@@ -1116,6 +1116,13 @@ generate::rejections! {
         #[error("a risk rule holds the payment back")]
         #[action("Send it again later. The idempotency key stays free.")]
         RiskHeld,
+        #[code("POSSIBLE_REPEAT", 870, PRECONDITION)]
+        #[error("the card's bank has made a payment of this amount that a restore has lost, and this may be its retry")]
+        #[action("Check the card's statement and the wallet, which gets a lost debit. For a new payment, use another amount, the wallet or another card, or wait until `until`, with a new idempotency key.")]
+        PossibleRepeat {
+            /// When the card takes this amount again.
+            until: Time,
+        },
     }
 }
 

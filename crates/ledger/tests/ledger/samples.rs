@@ -227,6 +227,8 @@ fn name(command: &Command) -> &'static str {
             Record::Gone
             | Record::DeletedAlias(_)
             | Record::Leaked
+            | Record::CardGate(_)
+            | Record::Secret(_)
             | Record::RuleFile(_)
             | Record::FraudReport(_)
             | Record::Withdrawn(_) => "direct-gone",
@@ -249,6 +251,7 @@ fn name(command: &Command) -> &'static str {
         Command::Make { .. } => "make",
         Command::Act { .. } => "act",
         Command::Deny { .. } => "deny",
+        Command::Remember { .. } => "remember",
         Command::Allow(_) => "allow",
         Command::Attached(_) => "attached",
         Command::SetMetadata { .. } => "set-metadata",

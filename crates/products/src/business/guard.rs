@@ -50,8 +50,17 @@ impl Guard for WalletGuard {
         if order.id.kind() != Some(AccountKind::Repayment) {
             return order.id.is_lender() || order.id == record;
         }
+        if repayment::is_approved_by_bank(order) {
+            return true;
+        }
         let terms = repayment::Body::of(order).terms;
         terms.kind == Kind::Payment && terms.counted.is_some_and(|(maker, _)| maker == record)
+    }
+
+    /// Most records are spared the decoding.
+    fn has_card(&self, record: &Order, bank: u16, token: &str) -> bool {
+        record.body.windows(token.len().max(1)).any(|bytes| bytes == token.as_bytes())
+            && Body::of(record).cards.iter().any(|card| card.bank == bank && card.token == token)
     }
 
     fn has_password(&self, record: &Order) -> bool {

@@ -1,5 +1,6 @@
 //! What the ledger asks of all products at once. Only this module knows every product.
 
+mod card_requests;
 mod guard;
 mod owner;
 mod personal;

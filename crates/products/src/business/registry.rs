@@ -3,12 +3,12 @@
 use ledger::{
     AccountId, AccountKind, Amount, Command, EventRules, Guard, Hold, HoldChange, Input, Key,
     Order, OrderId, OrderKind, Payout, Posted, Posting, Present, Product, Products, Rejection,
-    Report, SubKind, TransferId,
+    Report, SubKind, TenantId, TransferId,
 };
 
 use super::guard::WalletGuard;
 use super::owner::owner;
-use super::{restored_keys, risk};
+use super::{card_requests, restored_keys, risk};
 use crate::event::EventKind;
 use crate::event::level::of_event;
 use crate::service::authorization::Authorizations;
@@ -32,6 +32,16 @@ impl Products for Business {
 
     fn owner(&self, order: &Order) -> Option<AccountId> {
         owner(order)
+    }
+
+    fn waits_for_cards(
+        &self,
+        tenant: TenantId,
+        order: OrderId,
+        input: Input<'_>,
+        present: Present<'_>,
+    ) -> bool {
+        card_requests::must_wait(tenant, order, input, present)
     }
 
     fn check_restored_key(

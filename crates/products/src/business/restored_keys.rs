@@ -1,14 +1,12 @@
-//! Which keys a restored cluster rejects, so that it uses no card twice.
+//! Which keys a cluster rejects that was [restored without gates](crate::model::restore).
 
-use ledger::{AccountKind, Input, KEY_SKEW_MS, Key, OrderId, Present, Rejection, codec};
+use ledger::{Input, KEY_SKEW_MS, Key, OrderId, Present, Rejection, codec};
 
+use super::card_requests::names_card;
 use super::owner::owner;
-use crate::credit::order::{self as credit, Servicing};
-use crate::event::repayment::Kind;
-use crate::message::service_order::Source;
-use crate::model::ids::{is_closure, record_id};
+use crate::model::ids::record_id;
 use crate::model::restore::{held_until, may_be_lost};
-use crate::{closure, customer, repayment, service_order};
+use crate::{customer, repayment};
 
 /// Rejects a request that names a card, if the lost cluster may have answered its key.
 ///
@@ -42,47 +40,4 @@ fn has_lost_payment(order: OrderId, input: Input<'_>, present: Present<'_>) -> O
     };
     let record = present.open_order(record_id(present.account(wallet)?.tenant, wallet))?;
     Some(customer::Body::of(record).has_lost_payment(present.now))
-}
-
-/// Whether a request asks for a bank payment.
-fn names_card(order: OrderId, input: Input<'_>) -> bool {
-    match input {
-        Input::Terms(terms) => {
-            order.kind() == Some(AccountKind::Repayment)
-                && matches!(
-                    codec::get_hot(terms),
-                    Ok(repayment::Terms { kind: Kind::Repayment, .. })
-                )
-        }
-        Input::Action(action) => action_names_card(order, action),
-    }
-}
-
-fn action_names_card(order: OrderId, action: &[u8]) -> bool {
-    if order.kind() == Some(AccountKind::Customer) {
-        use customer::Action::{Move, Pay, Repay};
-        matches!(
-            codec::get_hot(action),
-            Ok(Move(_) | Repay(..) | Pay(customer::Payment { from: Some(_), .. }))
-        )
-    } else if credit::is_line(order) {
-        use credit::Action::{Draw, Prepay, Repay, Service, Settle};
-        matches!(
-            credit::Action::read(action),
-            Some((
-                Draw { card: Some(_), .. }
-                    | Repay { card: Some(_), .. }
-                    | Settle { card: Some(_), .. }
-                    | Prepay { card: Some(_), .. }
-                    | Service(Servicing::PayOff { card: Some(_), .. }),
-                _
-            ))
-        )
-    } else if is_closure(order) {
-        codec::get_hot(action).is_ok_and(|action: closure::Action| action.payout().is_some())
-    } else {
-        use service_order::Action;
-        service_order::is_service_order(order)
-            && matches!(Action::read(action), Ok(Action::Pay(Source::Card(_))))
-    }
 }

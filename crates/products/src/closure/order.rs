@@ -8,7 +8,7 @@ use ledger::{
 use super::action::{Action, Terms};
 use crate::event::closure::ClosureEvent;
 use crate::model::closure::{Body, Cause};
-use crate::model::ids::Wallet;
+use crate::model::ids::{Wallet, clearing_id};
 
 pub(crate) struct Closures;
 
@@ -59,10 +59,16 @@ impl Product for Closures {
                     .closed()
                     .report(left.and_then(|it| ClosureEvent::Unclaimed(it).to(account))))
             }
+            // The sender is a payout of this wallet that a restore has lost.
+            Trigger::Received { from, message: [] }
+                if from.kind() == Some(AccountKind::Repayment) =>
+            {
+                closure()?.pay_case(clearing_id(from))
+            }
             Trigger::Received { from, message } if from.kind() == Some(AccountKind::Repayment) => {
                 let (amount, card) =
                     codec::get_hot(message).map_err(|_| Rejection::InvalidCommand)?;
-                Ok(closure()?.refund_card(amount, card))
+                Ok(closure()?.refund_card(from, amount, card))
             }
             Trigger::Received { from, message } if from.is_lender() => {
                 let returned = codec::get_hot(message).map_err(|_| Rejection::InvalidCommand)?;

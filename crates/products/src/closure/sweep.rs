@@ -92,14 +92,13 @@ impl Closure<'_> {
         }
         let amount = repayment::uncollected(case).ok_or(Rejection::OrderNotPayable)?;
         self.check_payable(amount, true)?;
-        // An order cannot pay another, so the money passes through suspense, from which the case takes it in this entry.
-        let passes = Clearing { debit: None, credit: Some(AccountKind::Suspense), amount };
+        let (passes, told) = repayment::pay_through(case.id, self.wallet.id, amount);
         let wallet = Wallet { tenant: self.order.tenant, account: self.wallet.id };
         Ok(self
             .body
             .closed()
             .post(Movement::clear([passes]))
-            .with(Effect::Tell(case.id, encode(&self.wallet.id)))
+            .with(told)
             .with(customer::closed::review(wallet, self.present)))
     }
 
@@ -139,15 +138,18 @@ impl Closure<'_> {
         self.is_for_risk() || self.wallet.freezes.stops_debit()
     }
 
-    /// Sends a late refund on to the card that had paid. Whatever stops a claim keeps it here, and so does a recent restore.
-    pub(super) fn refund_card(self, refund: Amount, card: BankCard) -> Step {
+    /// Sends a late refund on to the card that had paid. Whatever stops a claim keeps it here, and so does a restore that may have lost it.
+    pub(super) fn refund_card(self, payment: OrderId, refund: Amount, card: BankCard) -> Step {
         let amount = Amount::from_minor(refund.minor().min(self.order.balance)).ok();
-        let stays = self.is_stopped() || self.has_late_debt() || held_until(self.present).is_some();
+        let may_be_lost =
+            self.present.directory.is_gate_shut(card.bank) || held_until(self.present).is_some();
+        let stays = self.is_stopped() || self.has_late_debt() || may_be_lost;
         let Some(amount) = amount.filter(|_| !stays) else {
             return Step::unchanged(self.order);
         };
         let paid = Draw { payer: self.order.id.payee(), amount };
-        let terms = repayment::Terms::refund(self.wallet.id, Some(card), amount);
+        let terms =
+            repayment::Terms::refund(payment, self.wallet.id, Some(card), amount, self.present);
         self.start_payout(terms, paid)
     }
 

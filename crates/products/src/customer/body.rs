@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, AccountKind, Limit, Order, Rejection, Step, Time, codec};
+use ledger::{AccountId, AccountKind, Limit, Order, OrderId, Rejection, Step, Time, codec};
 
 use super::autopay::Autopay;
 use super::cards::CardFunding;
@@ -90,6 +90,8 @@ pub struct Body {
     pub(super) payout_lost_at: Time,
     /// The same for a debit of one of the cards.
     pub(super) debit_lost_at: Time,
+    /// The service orders for which a recovered debit is in the wallet, oldest first.
+    pub(super) prepaid: Vec<OrderId>,
     /// `None` if the owner has neither set a password nor chosen a method since methods need enabling.
     pub(super) methods: Option<wallet::Methods>,
     /// When a password was last changed or removed, or 0. It ends every earlier authorization of a service.
@@ -132,6 +134,7 @@ impl Body {
             device_keys: Vec::new(),
             payout_lost_at: Time(0),
             debit_lost_at: Time(0),
+            prepaid: Vec::new(),
             methods: None,
             password_replaced_at: Time(0),
             unconfirmed: Vec::new(),
@@ -193,12 +196,6 @@ impl Body {
             .min();
         Step::new(encode(self), due)
     }
-}
-
-/// Whether an order is the record of a customer who has bound a card.
-#[must_use]
-pub fn has_cards(order: &Order) -> bool {
-    order.kind() == AccountKind::Customer && !Body::of(order).cards.is_empty()
 }
 
 /// The cards with an outstanding bill inquiry, each with the time of its next retry.

@@ -187,6 +187,17 @@ impl Counters {
         Ok(Counted { on: today, minor, counts, origin: Origin::default() })
     }
 
+    /// Reserves what the lost cluster had, whatever the limits, unless a counter has reached a later period.
+    pub(super) fn count_again(&mut self, Counted { on, minor, counts, .. }: &Counted) {
+        for &count in counts {
+            let is_later =
+                |one: &Counter| one.count == count && one.on > *on && !count.is_same(one.on, *on);
+            if !self.0.iter().any(is_later) {
+                _ = self.count(*on, *minor, &[(count, (Limit::Day, u64::MAX))]);
+            }
+        }
+    }
+
     /// Completes a debit at once.
     pub(super) fn commit(&mut self, counted: Counted) -> Committed {
         self.end(&counted, true);

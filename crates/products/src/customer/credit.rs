@@ -19,7 +19,7 @@ use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
 use crate::model::ids::record_id;
 use crate::model::rate::Fee;
-use crate::repayment::BankCard;
+use crate::repayment::{Bank, BankCard, Repeat, check_repeat};
 use crate::risk::{Kind, Source};
 use crate::tables::{Cards, Payments};
 
@@ -69,6 +69,17 @@ impl CreditUse {
             Self::Purchase { .. } | Self::Collection => None,
             Self::Draw(card, _) | Self::Repayment { card, .. } | Self::Autopay(card) => card,
         }
+    }
+
+    /// The price of a repayment grows with its interest, so a lost one may have been up to a tenth smaller.
+    fn repeat_of(self, account: AccountId, card: &BankCard, amount: Amount) -> Repeat<'_> {
+        let (minor, is_scheduled) = (amount.minor(), matches!(self, Self::Autopay(_)));
+        let (side, least) = if matches!(self, Self::Draw(..)) {
+            (Bank::Cards, minor)
+        } else {
+            (Bank::Payers, minor.saturating_sub(minor / 10))
+        };
+        Repeat { account, card, side, amounts: least..=minor, is_scheduled }
     }
 
     const fn way(self) -> Way {
@@ -126,6 +137,9 @@ impl<'a> Borrower<'a> {
             body.findings.check_age(self.line.tenant, present)?;
         }
         let card = usage.card().map(|card| payers_card(&body, card)).transpose()?;
+        if let Some(card) = &card {
+            check_repeat(&usage.repeat_of(self.account, card, amount), present)?;
+        }
         if card.is_some() && amount.minor() > self.card_order_max() {
             return Err(Rejection::LimitExceeded {
                 left: self.card_order_max(),

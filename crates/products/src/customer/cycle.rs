@@ -68,6 +68,23 @@ impl Body {
         self.skip_repaid_month(card);
     }
 
+    /// Records that the lost cluster has created a cycle's repayment. The autopay may have to be set again yet.
+    pub(super) fn repaid_in_lost_cycle(&mut self, Attempt { card, began, .. }: Attempt) {
+        if self.cycle(card).is_some_and(|cycle| cycle.began > began) {
+            return;
+        }
+        self.keep(Cycle { card, began, is_repaid: true, declines: 0 });
+        if let Some(autopay) = self.autopay(card)
+            && (autopay.next <= began
+                || autopay.tries > 0
+                || autopay.is_by_card
+                || autopay.bill.is_some())
+        {
+            *autopay = autopay.ended(End::Repaid, began);
+        }
+        self.skip_repaid_month(card);
+    }
+
     /// Moves a card's next autopay past the month that has already been repaid.
     pub(super) fn skip_repaid_month(&mut self, card: CardId) {
         let Some(cycle) = self.cycle(card).filter(|cycle| cycle.is_repaid) else { return };

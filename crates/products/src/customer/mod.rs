@@ -26,6 +26,7 @@ mod password;
 mod payment;
 pub(crate) mod person;
 mod privileged;
+mod recovery;
 mod reminder;
 mod restore;
 mod services;
@@ -35,7 +36,7 @@ pub mod wallet;
 pub use action::{Action, Portion, Terms, Wanted};
 pub use autopay::{Autopay, Bill, End, Part, Schedule, TRIES_MAX, TRY_AGAIN_MS};
 pub use bill_links::{BillLink, LinkAction, OpenBill};
-pub use body::{Body, CARDS_MAX, Card, LABEL_BYTES_MAX, bills, has_cards};
+pub use body::{Body, CARDS_MAX, Card, LABEL_BYTES_MAX, bills};
 pub use cards::{
     BankVerdict, CODE_ATTEMPTS_MAX, CardAction, CardFunding, CheckId, EntryState, NewPlan,
     PLAN_ENTRIES_MAX, PLAN_MS_MAX, Plan, PlanEntry, SHARED_ACCOUNTS_MAX, VERIFICATION_MS,

@@ -22,7 +22,7 @@ use crate::model::birth_date::BirthDate;
 use crate::model::card::CardId;
 use crate::model::closure::holds_money;
 use crate::model::restore::held_until;
-use crate::repayment::Ended;
+use crate::repayment::{Ended, Lost};
 use crate::tables::tariff::DAY_MAX;
 
 impl Body {
@@ -122,11 +122,8 @@ impl Product for Customers {
                 Ok(services::not_granted(order, message, why))
             }
             Trigger::Told(said) => {
-                let Ended { note, has_moved, is_kept } =
-                    codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
-                let mut body = Body::of(order);
-                let rest = is_kept.then(|| body.count_kept(&note, order, present)).flatten();
-                Ok(ended(body, &rest.unwrap_or(note), has_moved, now))
+                let said = codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
+                Ok(hear_of_payment(order, said, present))
             }
             Trigger::Spent { note, refused } => {
                 Ok(ended(Body::of(order), note, refused.is_none(), now))
@@ -386,6 +383,18 @@ fn reschedule(
     Ok(())
 }
 
+fn hear_of_payment(order: &Order, said: Ended, present: Present<'_>) -> Step {
+    let (mut body, Ended { note, has_moved, is_kept, lost }) = (Body::of(order), said);
+    if lost == Some(Lost::Started) {
+        return body.start_lost(&note);
+    }
+    let rest = is_kept.then(|| body.count_kept(&note, order, present)).flatten();
+    let mut step = ended(body, &rest.unwrap_or(note), has_moved, present.now);
+    // No service order is waiting for a payment that was lost.
+    step.effects.retain(|effect| lost.is_none() || !matches!(effect, Effect::Send(..)));
+    step
+}
+
 /// Handles the end of one of the customer's payments or repayments.
 fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     let Some(counted) = Counted::read(note) else { return body.step() };
@@ -399,6 +408,9 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
 
 /// Runs a due autopay, planned repayment or reminder: requests the bill, or repays.
 fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
+    if let Some(step) = body.wait_for_gates(present) {
+        return step;
+    }
     if let Some(&mut autopay) = body.due(present.now) {
         return run_autopay(body, autopay, order, present);
     }

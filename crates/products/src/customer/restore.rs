@@ -1,4 +1,4 @@
-//! A customer's cards after the cluster was restored from a backup.
+//! A customer's cards in a cluster that was [restored without gates](crate::model::restore).
 //!
 //! What fell due before the restore is missed. But the customer may also have moved a later repayment forward, or made it by
 //! hand, in the cluster that was lost. Only the bank's file shows that. So repayments of fixed amounts wait until the operator

@@ -18,6 +18,7 @@ use crate::message::service_order::{
     Bounds, Grant, Parties, Reply, Source, Ticket, ToAuthorization, ToCustomer,
 };
 use crate::model::ids::authorization_id;
+use crate::model::pause::DebtPause;
 use crate::model::trade_no::is_trade_no;
 
 /// Maximum preferred sources. The other sources follow in the default order.
@@ -136,20 +137,27 @@ pub(super) fn receive(
             if matches!(message, ToCustomer::Sources) {
                 body.check_unlocked(present.now)?;
             }
-            let sources = body.funding_order(present.has(Feature::VerifiedCollection));
+            let mut sources = body.funding_order(present.has(Feature::VerifiedCollection));
+            if body.prepaid.contains(&from) {
+                sources.sort_by_key(|source| *source != Source::Wallet);
+            }
             Ok(unchanged.with(Reply::Sources(sources).to(from)))
         }
         ToCustomer::Pay { amount, card, number }
         | ToCustomer::PayDebt { amount, card, number }
         | ToCustomer::Collect { amount, card, number } => {
-            if card.is_some() && body.spares_cards(amount, present) {
+            let is_prepaid = body.use_prepaid(from, amount, present);
+            let card = card.filter(|_| !is_prepaid);
+            // The message may be from the backup, so that the lost cluster has had it too.
+            let is_shut = || DebtPause::shut_until(present.directory, present.now).is_some();
+            if card.is_some() && (body.spares_cards(amount, present) || is_shut()) {
                 return Err(Rejection::PaymentDeclined);
             }
             let limits = if matches!(message, ToCustomer::Collect { .. }) {
                 Limits::Collection
             } else {
                 body.check_unlocked(present.now)?;
-                let is_debt = matches!(message, ToCustomer::PayDebt { .. });
+                let is_debt = is_prepaid || matches!(message, ToCustomer::PayDebt { .. });
                 if is_debt { Limits::CountOnly } else { Limits::Enforce }
             };
             let payment = Payment {

@@ -1,7 +1,7 @@
 //! Messages between a credit line and other orders.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Rejection, codec};
+use ledger::{AccountId, Amount, Rejection, Time, codec};
 
 /// A message to a line. A score sends its own type, and the ledger announces a refund by its amount.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -23,6 +23,12 @@ pub enum Message {
     },
     /// The wallet was frozen or unfrozen, or has lost a card.
     WalletChanged,
+    /// The sender is a bank payment that the lost cluster has made for this line.
+    Recover {
+        /// What the line gave the payment to keep.
+        note: Vec<u8>,
+        made_at: Time,
+    },
 }
 
 impl Message {

@@ -4,6 +4,7 @@
 pub(crate) mod consent;
 pub(crate) mod credit;
 pub mod household;
+pub(crate) mod recovery;
 pub(crate) mod score;
 pub(crate) mod service_order;
 mod stored;

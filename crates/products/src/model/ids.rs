@@ -49,6 +49,12 @@ pub fn endpoint_of(tenant: TenantId, account: AccountId) -> OrderId {
     of_account(AccountKind::Endpoint, b"paycore/endp", tenant, account)
 }
 
+/// The only order that can clear what `booked` put into suspense. It is in the same slot.
+#[must_use]
+pub fn clearing_id(booked: OrderId) -> OrderId {
+    of_account(AccountKind::Repayment, b"paycore/susp", TenantId(0), booked.payee())
+}
+
 fn of_account(kind: AccountKind, purpose: &[u8], tenant: TenantId, account: AccountId) -> OrderId {
     let digest = Sha256::new()
         .chain_update(purpose)

@@ -7,6 +7,7 @@ pub(crate) mod charge;
 pub(crate) mod closure;
 pub(crate) mod external;
 pub(crate) mod ids;
+pub(crate) mod pause;
 pub(crate) mod rate;
 pub(crate) mod refused;
 pub(crate) mod restore;

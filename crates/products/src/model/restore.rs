@@ -1,8 +1,7 @@
-//! What the products know after their cluster was restored from a backup.
+//! The rules of a cluster that was restored below [`ledger::Feature::CardRecovery`]. Its log replays under them, and they see it
+//! through their last days after a raise. A later restore has gates instead: see `repayment/recovery.rs`.
 //!
-//! The lost cluster may have used a card after the backup. A bank knows a payment by its reference, which comes from the
-//! position in the log, so it would not recognise a repeat. Only its daily files show what was lost.
-//! The restored cluster therefore uses a card only for what it knows to be new, and lets the rest wait for the last file.
+//! Only the bank's daily files show such a cluster what was lost. It therefore uses a card only for what it knows to be new, and lets the rest wait for the last file.
 //!
 //! | What could repeat a payment | Rule |
 //! | --- | --- |

@@ -4,11 +4,11 @@
 //! the bank and credit clearing. Either way it notifies the line, once. A payment that the bank
 //! makes after it had failed is booked as for any other order, and does not change the line.
 
-use ledger::{AccountKind, Clearing, Effect, Movement, OrderId, Step, Time};
+use ledger::{AccountKind, Clearing, Effect, Movement, OrderId, Present, Step, Time, codec};
 
 use super::course::{Bank, Course, Goal, Move};
 use super::order::{Body, Terms, not_paid};
-use super::refunds::Refunds;
+use crate::event::credit::ActivityId;
 use crate::event::repayment::State;
 use crate::message::credit::Message;
 use crate::tables::tariff::Funding;
@@ -22,13 +22,22 @@ impl Terms {
 }
 
 /// The line has checked the wallet and its limits, so the bank is called at once.
-pub(super) fn make(terms: Terms, now: Time) -> Step {
-    let course = Some(if terms.from.is_some() {
+pub(super) fn make(terms: Terms, present: Present<'_>) -> Step {
+    // A request also runs the line's overdue timers, and so may create the order of an autopay.
+    let activity =
+        terms.counted.as_ref().and_then(|(_, note)| codec::peek_hot::<ActivityId>(note).ok());
+    let receipt =
+        present.receipt().filter(|it| activity == Some(ActivityId::Request(it.posted.transfer)));
+    let (course, now) = (course(&terms, present.now), present.now);
+    Body { receipt: receipt.map(Box::new), ..Body::new(terms, Some(course), now) }.step(now)
+}
+
+pub(super) fn course(terms: &Terms, now: Time) -> Course {
+    if terms.from.is_some() {
         Course::top_up(terms.amount, Goal::Account, now, terms.window_ms(Bank::Payers))
     } else {
         Course::new(Funding::Wallet, terms.amount, 0, now, terms.window_ms(Bank::Cards)).0
-    });
-    Body { terms, course, until: now, progress: Vec::new(), refunds: Refunds::default() }.step(now)
+    }
 }
 
 /// The step for a bank's verdict, where it differs from that of other orders.

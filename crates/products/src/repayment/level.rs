@@ -34,6 +34,9 @@ impl Leveled for Action {
             Self::Hear(..) | Self::HearFrom(..) | Self::NotPaid(..) | Self::Release(..) => {
                 LEVEL_FIRST
             }
+            Self::Recover(..) | Self::BookUnnoted(_) | Self::Doubt(_) | Self::Assign { .. } => {
+                Feature::CardRecovery.level()
+            }
         }
     }
 }

@@ -4,26 +4,35 @@
 mod course;
 mod credit;
 mod level;
+mod note;
 mod order;
 mod privileged;
+mod recovery;
 mod refunds;
 mod settlement;
 mod stored;
 mod suspense;
 mod under_way;
+mod unnoted;
 
 pub use course::{Bank, Course, Move};
+pub use note::{Note, Origin};
 pub(crate) use order::Repayments;
 pub use order::{
     Action, BankCall, BankCard, Body, CARD_BYTES_MAX, Ended, LATE_MS, PAY_MS, Terms, WINDOW_MS_MAX,
     bank_call, is_debited, is_ignored, late,
 };
+pub(crate) use recovery::is_approved_by_bank;
+pub use recovery::{Lost, Shortfall};
 pub use settlement::{SETTLE_DAYS_MAX, settlement};
-pub(crate) use suspense::uncollected;
-pub use suspense::{clearing, correction};
+pub(crate) use suspense::pay_through;
+pub use suspense::{clearing, correction, uncollected};
 pub(crate) use under_way::is_under_way;
+pub use unnoted::{DOUBT_MS, Unnoted};
+pub(crate) use unnoted::{Repeat, check_repeat};
 
 pub use crate::event::repayment::{Kind, State};
+pub use crate::model::ids::clearing_id;
 pub use crate::tables::tariff::{
     Cost, Funding, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat,
 };

@@ -24,8 +24,8 @@
 use bincode::{Decode, Encode};
 use ledger::{
     AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, Feature, FreezeScope,
-    FundedPayment, Input, Limit, Links, Movement, Order, OrderId, Payout, Present, Product,
-    Rejection, Spending, Step, Time, Trigger, codec,
+    FundedPayment, Input, KeyReceipt, Limit, Links, Movement, Next, Order, OrderId, Payout,
+    Present, Product, Rejection, Spending, Step, Successor, TenantId, Time, Trigger, codec,
 };
 
 use crate::bank::{BankPayment, Fate, Word};
@@ -34,7 +34,10 @@ use crate::event::repayment::{Kind, State};
 use crate::feature;
 use crate::model::ids::is_closure;
 use crate::repayment::course::{Bank, Course, Goal, Move};
+use crate::repayment::note::Note;
+use crate::repayment::recovery::{self, Lost, Recovery};
 use crate::repayment::refunds::{self, Refunds};
+use crate::repayment::unnoted::{self, Unnoted};
 use crate::repayment::{credit, settlement, suspense, under_way};
 use crate::tables::Cards;
 use crate::tables::tariff::Funding;
@@ -82,7 +85,7 @@ pub struct Terms {
     /// closure that gets the money back if the bank declines.
     pub payee: Option<AccountId>,
     /// The customer record that counts this order against its limits, and the note to send back to
-    /// it when the order ends.
+    /// it when the order ends. Or the credit line that made the order, or the payment that a refund is of.
     pub counted: Option<(OrderId, Vec<u8>)>,
 }
 
@@ -95,11 +98,13 @@ pub struct Ended {
     pub has_moved: bool,
     /// Whether money debited from a card was left in the account.
     pub is_kept: bool,
+    /// Set if a restore has lost the payment.
+    pub lost: Option<Lost>,
 }
 
 /// An action on a repayment, from the shard's leader or from an operator who has checked with the
 /// bank.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Records a bank's report.
     Hear(Bank, Word),
@@ -111,6 +116,14 @@ pub enum Action {
     NotPaid(Bank),
     /// An operator releases money in suspense to an account.
     Release(AccountId),
+    /// Books what a bank lists after a restore. It creates the order if that was lost.
+    Recover(Box<Note>, Bank, Word),
+    /// The same for a payment without a note.
+    BookUnnoted(Box<Unnoted>),
+    /// Creates the order that refuses repeats of such a payment.
+    Doubt(Box<Unnoted>),
+    /// Tells that order against which account the operator clears the payment, with which clearing.
+    Assign { account: AccountId, case: OrderId },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -125,6 +138,9 @@ pub struct Body {
     pub progress: Vec<(State, Time)>,
     /// The refunds of a card payment.
     pub(super) refunds: Refunds,
+    /// The request that created it, for its note. It is dropped once no bank is asked to pay.
+    pub(super) receipt: Option<Box<KeyReceipt>>,
+    pub(super) recovery: Recovery,
 }
 
 /// A call that the leader must make to a bank.
@@ -172,8 +188,14 @@ impl Terms {
         }
     }
 
-    /// The terms of a refund to the card that had paid.
-    pub(crate) const fn refund(account: AccountId, to: Option<BankCard>, amount: Amount) -> Self {
+    /// The terms of a refund to the card that made `payment`.
+    pub(crate) fn refund(
+        payment: OrderId,
+        account: AccountId,
+        to: Option<BankCard>,
+        amount: Amount,
+        present: Present<'_>,
+    ) -> Self {
         Self {
             kind: Kind::Refund,
             account,
@@ -182,8 +204,35 @@ impl Terms {
             from: None,
             to,
             payee: None,
-            counted: None,
+            counted: present.has(Feature::CardRecovery).then(|| (payment, Vec::new())),
         }
+    }
+
+    /// Whether a bank is asked to pay. Other orders only book a journal.
+    pub(super) const fn is_bank_payment(&self) -> bool {
+        match self.kind {
+            Kind::Repayment | Kind::Withdrawal | Kind::TopUp | Kind::Payment | Kind::Refund => true,
+            Kind::Unasked | Kind::Clearing | Kind::Unlisted | Kind::Settlement => false,
+        }
+    }
+
+    /// The customer record that counts the order, and its note.
+    pub(super) fn customer(&self) -> Option<(OrderId, Vec<u8>)> {
+        let is_refund_of = |maker: OrderId| {
+            self.kind == Kind::Refund && maker.kind() == Some(AccountKind::Repayment)
+        };
+        self.counted.clone().filter(|(maker, _)| !is_refund_of(*maker))
+    }
+
+    /// The start of an order that a card pays. `None` if the account does.
+    pub(super) fn funding_course(&self, now: Time) -> Option<Course> {
+        let window_ms = self.from.as_ref()?.window_ms.into();
+        Some(if self.to.is_some() {
+            Course::new(Funding::Card, self.amount, self.fee, now, window_ms).0
+        } else {
+            let goal = if self.kind == Kind::Payment { Goal::Payee } else { Goal::Account };
+            Course::top_up(self.amount, goal, now, window_ms)
+        })
     }
 
     /// The closure that made this withdrawal or refund, if one did.
@@ -206,6 +255,11 @@ impl Action {
 }
 
 impl Body {
+    pub(super) fn new(terms: Terms, course: Option<Course>, until: Time) -> Self {
+        let (refunds, recovery) = (Refunds::default(), Recovery::default());
+        Self { terms, course, until, progress: Vec::new(), refunds, receipt: None, recovery }
+    }
+
     /// Decodes the repayment in an order.
     ///
     /// # Panics
@@ -220,7 +274,7 @@ impl Body {
     }
 }
 
-fn encode(content: &impl Encode) -> Vec<u8> {
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(192);
     codec::put_hot(content, &mut bytes);
     bytes
@@ -294,11 +348,16 @@ impl Product for Repayments {
         let mut after: Body = codec::get_hot(after).expect("it was just written");
         let state = after.course.map(|course| course.state());
         let last = after.progress.last().map(|(state, _)| *state);
-        let Some(state) = state.filter(|state| last != Some(*state)) else { return Ok(step) };
+        let answer = recovery::answer(&mut after, step.next == Next::End);
+        let Some(state) = state.filter(|state| last != Some(*state)) else {
+            let body = answer.as_ref().map(|_| encode(&after));
+            return Ok(Step { body: body.or(step.body), ..step }.with(answer));
+        };
         after.progress.push((state, present.now));
+        after.receipt.take_if(|_| state.is_final());
         let Terms { kind, account, amount, .. } = after.terms;
         let event = EventKind::Repayment { kind, state, amount }.to(account);
-        Ok(Step { body: Some(encode(&after)), ..step }.report(event))
+        Ok(Step { body: Some(encode(&after)), ..step }.report(event).with(answer))
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
@@ -320,8 +379,34 @@ impl Product for Repayments {
             }
             State::Done | State::Refunded => None,
         });
-        let (watches, group) = (refunds::watches(&body), under_way::group(&body));
+        let group = under_way::group(&body).or_else(|| unnoted::group(order.id, &body));
+        let watches = refunds::watches(&body);
         Links { awaits, watches, group, funds: funds(&body), ..Links::default() }
+    }
+
+    fn made_by_action(
+        &self,
+        tenant: TenantId,
+        order: OrderId,
+        action: &[u8],
+        present: Present<'_>,
+    ) -> Option<(TenantId, Currency)> {
+        match codec::get_hot(action).ok()? {
+            Action::Recover(note, ..) => Some((tenant, note.currency)),
+            Action::BookUnnoted(lost) => Some((tenant, lost.currency)),
+            Action::Doubt(lost) => {
+                Some((unnoted::tenant_of(&lost, order, present).unwrap_or(tenant), lost.currency))
+            }
+            Action::Hear(..)
+            | Action::HearFrom(..)
+            | Action::NotPaid(_)
+            | Action::Release(_)
+            | Action::Assign { .. } => None,
+        }
+    }
+
+    fn successor(&self, order: &Order) -> Option<Successor> {
+        recovery::successor(order)
     }
 
     fn may_sleep(&self, order: &Order) -> bool {
@@ -374,6 +459,12 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
                 Action::Hear(side, word) => hear(order, side, word, present),
                 Action::NotPaid(side) => resolve_not_paid(order, side, present),
                 Action::Release(receiver) => suspense::release(order, receiver, present),
+                Action::Recover(note, side, word) => {
+                    recovery::recover(order, *note, side, word, present)
+                }
+                Action::BookUnnoted(lost) => unnoted::book(order, &lost, present),
+                Action::Doubt(lost) => unnoted::doubt(order, &lost, present),
+                Action::Assign { account, case } => unnoted::assign(order, account, case, present),
                 Action::HearFrom(bank, side, word) => {
                     let terms = Body::of(order).terms;
                     let is_its = terms.card(side).is_some_and(|card| card.bank == bank);
@@ -399,9 +490,14 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             // The order becomes due in the next millisecond, not in this entry.
             Ok(paid(body, false, now.plus_ms(1)))
         }
+        Trigger::Received { .. } | Trigger::Undelivered { .. }
+            if present.has(Feature::CardRecovery) =>
+        {
+            recovery::receive(order, trigger, present)
+        }
         Trigger::Received { .. } | Trigger::Undelivered { .. } => Err(Rejection::InvalidCommand),
         Trigger::Told(said) if suspense::uncollected(order).is_some() => {
-            suspense::paid_by_closure(order, said, now)
+            suspense::paid_through(order, said, now)
         }
         Trigger::Told(said) => refunds::arrived(Body::of(order), said, now),
     }
@@ -441,7 +537,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
         return Err(Rejection::InvalidCommand);
     }
     if terms.lender().is_some() {
-        return Ok(credit::make(terms, now));
+        return Ok(credit::make(terms, present));
     }
     // The ledger checks payments from the account. A frozen account's card must not be debited
     // either, so that is checked here.
@@ -456,24 +552,15 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     if amount.minor() > left && *kind != Kind::Refund {
         return Err(Rejection::LimitExceeded { left, limit: Limit::Single });
     }
-    let window_ms = terms.window_ms(Bank::Payers);
-    let course = match (from, to) {
-        (None, _) => None,
-        (Some(_), None) => {
-            let goal = if *kind == Kind::Payment { Goal::Payee } else { Goal::Account };
-            Some(Course::top_up(*amount, goal, now, window_ms))
-        }
-        (Some(_), Some(_)) => {
-            Some(Course::new(Funding::Card, *amount, terms.fee, now, window_ms).0)
-        }
-    };
+    unnoted::check_terms(&terms, present)?;
+    let course = terms.funding_course(now);
     // If a bank provides the money, the order is due at once, so that the bank is called.
     let (until, is_paid) = (now.plus_ms(PAY_MS), course.is_some());
     // The bank's money may be credited to the account.
     let owner = is_paid.then_some(Effect::RequireOwner(*account));
     let created = EventKind::RepaymentCreated { kind: *kind, amount: *amount };
     let event = created.to(*account).filter(|_| !is_paid);
-    let body = Body { terms, course, until, progress: Vec::new(), refunds: Refunds::default() };
+    let body = Body { receipt: present.receipt().map(Box::new), ..Body::new(terms, course, until) };
     Ok(body.step(if is_paid { now } else { until }).with(owner).report(event))
 }
 
@@ -488,13 +575,12 @@ fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
     if !is_bare || !is_one {
         return Err(Rejection::InvalidCommand);
     }
-    Ok(Body { terms, course: None, until: now, progress: Vec::new(), refunds: Refunds::default() }
-        .step(now))
+    Ok(Body::new(terms, None, now).step(now))
 }
 
-/// Books an unrequested bank payment. A payout becomes a receivable. A debit goes to the payee if
+/// The journal of an unrequested bank payment. A payout becomes a receivable. A debit goes to the payee if
 /// one is known, and otherwise to suspense.
-fn book_unrequested(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
+pub(super) fn unrequested(Terms { from, to, amount, payee, .. }: &Terms) -> Movement {
     let bank = |card: &Option<BankCard>| card.as_ref().map(|card| card.bank);
     let (debit, credit) = match (bank(from), bank(to)) {
         (Some(bank), _) => (AccountKind::BankIn(bank), AccountKind::Suspense),
@@ -502,7 +588,7 @@ fn book_unrequested(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
     };
     let (amount, credit) = (*amount, payee.is_none().then_some(credit));
     let payout = Movement::pay(payee.map(|receiver| Payout { receiver, amount }));
-    Step::END.post(payout.after_clearing([Clearing { debit: Some(debit), credit, amount }]))
+    payout.after_clearing([Clearing { debit: Some(debit), credit, amount }])
 }
 
 /// Accepts the payer's one payment of the amount plus the fee. The order becomes due at once, so
@@ -540,11 +626,20 @@ fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<S
 
 /// Applies a bank's report. A duplicate, or a report after the order has ended, changes nothing.
 fn hear(order: &Order, side: Bank, word: Word, present: Present<'_>) -> Result<Step, Rejection> {
-    let now = present.now;
     if order.ended_at.is_some() {
         return Ok(Step::unchanged(order));
     }
-    let body = Body::of(order);
+    hear_in(order, Body::of(order), side, word, present)
+}
+
+pub(super) fn hear_in(
+    order: &Order,
+    body: Body,
+    side: Bank,
+    word: Word,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let now = present.now;
     let Some(before) = body.course else { return Err(Rejection::OrderNotFound) };
     let (course, moved) = before.after(side, word, now, body.terms.window_ms(Bank::Cards));
     let due = order.due.unwrap_or(now);
@@ -557,7 +652,13 @@ fn hear(order: &Order, side: Bank, word: Word, present: Present<'_>) -> Result<S
     let is_stopped =
         course.paying().is_some() && present.freeze(body.terms.account, order.tenant).is_some();
     let moved = if is_stopped { Move::FromCard } else { moved };
-    move_money(Body { course: Some(course), ..body }, moved, due, now)
+    let body = Body { course: Some(course), ..body };
+    if moved == Move::Back
+        && let Some(step) = recovery::return_shortfall(order, &body, present)
+    {
+        return Ok(step);
+    }
+    move_money(body, moved, due, now)
 }
 
 fn move_money(body: Body, moved: Move, due: Time, now: Time) -> Result<Step, Rejection> {
@@ -615,15 +716,17 @@ pub(super) fn not_paid(body: Body, now: Time) -> Step {
 }
 
 pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {
-    let (customer, note) = body.terms.counted.clone()?;
-    Some(Effect::Tell(customer, encode(&Ended { note, has_moved, is_kept: false })))
+    let ((customer, note), lost) =
+        (body.terms.customer()?, body.recovery.is_lost.then_some(Lost::Ended));
+    Some(Effect::Tell(customer, encode(&Ended { note, has_moved, is_kept: false, lost })))
 }
 
 /// Sends the customer record the final state, and whether a card's money has stayed in the account.
 fn tell_end(body: &Body) -> Option<Effect> {
-    let ((customer, note), state) = (body.terms.counted.clone()?, body.course?.state());
+    let ((customer, note), state) = (body.terms.customer()?, body.course?.state());
     let is_kept = state == State::Refunded && body.terms.from.is_some();
-    let ended = Ended { note, has_moved: state == State::Done, is_kept };
+    let lost = body.recovery.is_lost.then_some(Lost::Ended);
+    let ended = Ended { note, has_moved: state == State::Done, is_kept, lost };
     Some(Effect::Tell(customer, encode(&ended)))
 }
 
@@ -635,7 +738,12 @@ fn paid(body: Body, has_it: bool, due: Time) -> Step {
 
 /// The steps of a card payment after its money has reached the account: pay the payee, await the
 /// result and any refunds, then end.
-fn continue_card_payment(body: &Body, course: Course, present: Present<'_>) -> Option<Step> {
+fn continue_card_payment(
+    id: OrderId,
+    body: &Body,
+    course: Course,
+    present: Present<'_>,
+) -> Option<Step> {
     let now = present.now;
     let Terms { account: payer, amount, payee, .. } = body.terms;
     if let Some(paying) = course.paying() {
@@ -652,7 +760,7 @@ fn continue_card_payment(body: &Body, course: Course, present: Present<'_>) -> O
         return Some(paying.step(now.plus_ms(DAY_MS)).with(Effect::Spend(spending)));
     }
     if course.state() == State::Done
-        && let Some(step) = refunds::on_deadline(body.clone(), present)
+        && let Some(step) = refunds::on_deadline(id, body.clone(), present)
     {
         return Some(step);
     }
@@ -669,7 +777,13 @@ fn continue_card_payment(body: &Body, course: Course, present: Present<'_>) -> O
 /// The step at a deadline: ends the order, or calls a bank.
 fn on_deadline(order: &Order, present: Present<'_>) -> Step {
     let (body, now) = (Body::of(order), present.now);
+    if let Some(step) = recovery::on_deadline(order, &body, present) {
+        return step;
+    }
     let Some(course) = body.course else {
+        if body.recovery.is_doubt {
+            return Step::END.post(unnoted::release(order, &body));
+        }
         if body.terms.kind == Kind::Clearing {
             return suspense::collected(order, &body.terms);
         }
@@ -680,7 +794,7 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Step {
             return settlement::settled(&body.terms);
         }
         if body.terms.kind == Kind::Unasked {
-            return book_unrequested(&body.terms);
+            return Step::END.post(unrequested(&body.terms));
         }
         let Terms { kind, account, amount, .. } = body.terms;
         let event = EventKind::Repayment { kind, state: State::NotFunded, amount }.to(account);
@@ -691,6 +805,7 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Step {
     {
         let refunded = Body { course: Some(course.paid(false)), ..body };
         return refunds::return_to_card(
+            order.id,
             Draw { payer: order.id.payee(), amount },
             &refunded,
             present,
@@ -698,9 +813,9 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Step {
     }
     if refunds::is_returning(order, &body, present) {
         let Terms { account: payer, amount, .. } = body.terms;
-        return refunds::return_to_card(Draw { payer, amount }, &body, present);
+        return refunds::return_to_card(order.id, Draw { payer, amount }, &body, present);
     }
-    if let Some(step) = continue_card_payment(&body, course, present) {
+    if let Some(step) = continue_card_payment(order.id, &body, course, present) {
         return step;
     }
     let side = course.asked();

@@ -30,7 +30,16 @@ pub(super) fn of_input(order: &Order, input: Input<'_>, is_attributed: bool) -> 
             Action::Hear(_, Word::Paid) if is_attributed => {
                 (AuditAction::Bank, "resolved as paid".to_owned())
             }
-            Action::Hear(..) | Action::HearFrom(..) => return None,
+            Action::BookUnnoted(_) => {
+                (AuditAction::Suspense, "booked a lost payment without a note".to_owned())
+            }
+            Action::Assign { account, .. } => {
+                (AuditAction::Suspense, format!("assigned to {account}"))
+            }
+            // The opening of the bank's gate is recorded instead.
+            Action::Recover(..) | Action::Doubt(_) | Action::Hear(..) | Action::HearFrom(..) => {
+                return None;
+            }
         },
     };
     Some(action.on(format!("rep_{:032x}", order.id.to_u128()), detail))

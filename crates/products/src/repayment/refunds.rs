@@ -8,8 +8,8 @@
 //! stays in the account. The refund of a closed wallet is in its closure, which is asked to forward it.
 //! One that a full account cannot take becomes unclaimed funds, and is not sent to the card.
 //!
-//! The refunds of a payment from before a restore stay in the account too. The lost cluster may have sent them to the card
-//! already, and a merchant may repeat a refund at any time.
+//! A refund that a restore has lost is [recovered](super::recovery). In a cluster that was restored without gates, the refunds of
+//! every earlier payment stay in the account instead.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -18,6 +18,7 @@ use ledger::{
 };
 
 use super::order::{Body, DAY_MS, Terms, tell_customer};
+use super::recovery;
 use crate::envelope::OPEN_MS;
 use crate::event::repayment::{Kind, State};
 use crate::model::charge::REFUND_DAYS;
@@ -37,6 +38,15 @@ pub(super) struct Refunds {
     arrived: u64,
     /// The part of `arrived` that was forwarded, or left in the account for good.
     handled: u64,
+}
+
+impl Refunds {
+    /// Marks up to this much of what has arrived as handled, and returns how much that is.
+    pub(super) fn handle(&mut self, minor: u64) -> u64 {
+        let part = minor.min(self.arrived.saturating_sub(self.handled));
+        self.handled = self.handled.saturating_add(part);
+        part
+    }
 }
 
 /// A refund can overtake the payment's result, so the watch starts when the payment is sent.
@@ -71,7 +81,7 @@ pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Re
 }
 
 /// The step of a completed payment at its deadline. `None` if its payee never refunds.
-pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> {
+pub(super) fn on_deadline(id: OrderId, mut body: Body, present: Present<'_>) -> Option<Step> {
     let now = present.now;
     let (_, for_ms) = refunder(&body.terms)?;
     let Refunds { is_told, arrived, handled } = body.refunds;
@@ -84,18 +94,21 @@ pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> 
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(body.step(due).with(tell_customer(&body, true)));
     }
+    if let Some(step) = recovery::pay_claim(&body, arrived.saturating_sub(handled), now) {
+        return Some(step);
+    }
     let may_be_refunded = may_have_run(body.course?.made_at(), present);
     let forwards =
-        owed.filter(|_| !may_be_refunded).map(|amount| forward(&body.terms, amount, present));
+        owed.filter(|_| !may_be_refunded).map(|amount| forward(id, &body.terms, amount, present));
     Some(wait(body, now).with(forwards))
 }
 
-fn forward(payment: &Terms, amount: Amount, present: Present<'_>) -> Effect {
+fn forward(id: OrderId, payment: &Terms, amount: Amount, present: Present<'_>) -> Effect {
     let account = payment.account;
     let closed =
         present.account(account).filter(|it| it.closed && present.has(Feature::LateRefunds));
     let Some((wallet, card)) = closed.zip(payment.from.as_ref()) else {
-        return card_refund(payment, Draw { payer: account, amount });
+        return card_refund(id, payment, Draw { payer: account, amount }, present);
     };
     let mut message = Vec::new();
     codec::put_hot(&(amount, card), &mut message);
@@ -110,6 +123,7 @@ pub(super) fn is_returning(order: &Order, body: &Body, present: Present<'_>) -> 
     is_refused
         && body.terms.kind == Kind::Payment
         && order.balance == 0
+        && !body.recovery.must_keep_money()
         && body.refunds.handled == 0
         && present.has(Feature::ExclusiveCardPayments)
 }
@@ -122,25 +136,33 @@ pub(super) fn keep_in_account(mut body: Body, now: Time) -> Step {
 }
 
 /// Ends a payment that has not reached its payee, and refunds the card. If a freeze has stopped it, the money is in the payment's own balance.
-pub(super) fn return_to_card(balance: Draw, body: &Body, present: Present<'_>) -> Step {
-    let refund = if body.course.is_some_and(|course| may_have_run(course.made_at(), present)) {
+pub(super) fn return_to_card(
+    id: OrderId,
+    balance: Draw,
+    body: &Body,
+    present: Present<'_>,
+) -> Step {
+    let may_be_returned = body.course.is_some_and(|course| may_have_run(course.made_at(), present));
+    let refund = if may_be_returned || body.recovery.must_keep_money() {
         let (receiver, amount) = (body.terms.account, balance.amount);
         Effect::Post(Movement::refund([Payout { receiver, amount }]))
     } else {
-        card_refund(&body.terms, balance)
+        card_refund(id, &body.terms, balance, present)
     };
     body.step(present.now).with(refund).with(tell_customer(body, false)).end()
 }
 
 /// The order that sends money back to the card of a payment.
-fn card_refund(payment: &Terms, paid: Draw) -> Effect {
-    let terms = Terms::refund(payment.account, payment.from.clone(), paid.amount).encode();
+fn card_refund(id: OrderId, payment: &Terms, paid: Draw, present: Present<'_>) -> Effect {
+    let terms =
+        Terms::refund(id, payment.account, payment.from.clone(), paid.amount, present).encode();
     Effect::Make(Making { kind: AccountKind::Repayment.into(), terms, paid: Some(paid) })
 }
 
 /// Marks all arrived refunds as handled. The payment ends unless more can come.
 pub(super) fn wait(mut body: Body, now: Time) -> Step {
     let refunds = &mut body.refunds;
+    body.recovery.drop_claims(refunds.arrived.saturating_sub(refunds.handled));
     refunds.handled = refunds.arrived;
     let ends = refunds.handled == body.terms.amount.minor() || body.until <= now;
     let step = body.step(body.until);

@@ -12,13 +12,12 @@
 //! under different idempotency keys.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Feature, Movement, Order, OrderId, Payout, Present,
-    RETENTION_MS, Rejection, Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Effect, Feature, Movement, Order, OrderId, Payout,
+    Present, RETENTION_MS, Rejection, Step, Time, codec,
 };
 
 use super::course::Bank;
-use super::order::{Action, Body, DAY_MS, Terms};
-use super::refunds::Refunds;
+use super::order::{Action, Body, DAY_MS, Terms, encode};
 use crate::bank::Fate;
 use crate::event::EventKind;
 use crate::event::repayment::Kind;
@@ -30,8 +29,13 @@ const CLEAR_MS: u64 = RETENTION_MS - DAY_MS;
 /// nothing there.
 #[must_use]
 pub fn clearing(order: &Order, now: Time) -> Option<Terms> {
-    order.ended_at.filter(|at| now < at.plus_ms(CLEAR_MS))?;
-    let Body { terms, course, .. } = Body::of(order);
+    let body = Body::of(order);
+    if let Some((shortfall, (_, booked_at))) = body.shortfall().zip(body.progress.first()) {
+        return (now < booked_at.plus_ms(CLEAR_MS))
+            .then(|| of_shortfall(&body.terms, shortfall.amount));
+    }
+    order.ended_at.filter(|at| now < at.plus_ms(CLEAR_MS) && !body.recovery.is_doubt)?;
+    let Body { terms, course, .. } = body;
     if terms.kind == Kind::Unlisted {
         // A missing debit is cleared like a payout, and a missing payout like a debit.
         return Some(Terms { kind: Kind::Clearing, from: terms.to, to: terms.from, ..terms });
@@ -42,6 +46,18 @@ pub fn clearing(order: &Order, now: Time) -> Option<Terms> {
     }
     let from = terms.from.filter(|_| is_unasked);
     Some(Terms { kind: Kind::Clearing, fee: 0, from, counted: None, ..terms })
+}
+
+/// The terms of the order that clears what a wallet lacked of a lost payout.
+pub(super) fn of_shortfall(payout: &Terms, amount: Amount) -> Terms {
+    Terms { kind: Kind::Clearing, amount, fee: 0, payee: None, counted: None, ..payout.clone() }
+}
+
+/// The leg and the notice with which an order covers a payout for a wallet. An order cannot pay another, so the money passes
+/// through suspense, from which the case takes it in the same entry.
+pub(crate) fn pay_through(case: OrderId, wallet: AccountId, amount: Amount) -> (Clearing, Effect) {
+    let passes = Clearing { debit: None, credit: Some(AccountKind::Suspense), amount };
+    (passes, Effect::Tell(case, encode(&wallet)))
 }
 
 /// The terms of the order that corrects a payment's booking to the amount that the bank's files
@@ -101,8 +117,7 @@ pub(super) fn make(terms: Terms, now: Time) -> Result<Step, Rejection> {
     if terms.from.is_some() == terms.to.is_some() {
         return Err(Rejection::InvalidCommand);
     }
-    let (progress, refunds) = (Vec::new(), Refunds::default());
-    Ok(Body { terms, course: None, until: now, progress, refunds }.step(None))
+    Ok(Body::new(terms, None, now).step(None))
 }
 
 /// Releases money in suspense to an account.
@@ -137,7 +152,8 @@ pub(super) fn release(
 }
 
 /// The amount of a payout that an open order is waiting to collect.
-pub(crate) fn uncollected(order: &Order) -> Option<Amount> {
+#[must_use]
+pub fn uncollected(order: &Order) -> Option<Amount> {
     let terms = (order.kind() == AccountKind::Repayment).then(|| Body::of(order).terms)?;
     // A clearing has no deadline until it has its money.
     let is_waiting = terms.kind == Kind::Clearing && terms.to.is_some() && order.due.is_none();
@@ -160,8 +176,8 @@ pub(super) fn collect(
     Ok(body.step(now))
 }
 
-/// Hears from a closure that it has put the whole amount into suspense. The message is its wallet.
-pub(super) fn paid_by_closure(order: &Order, said: &[u8], now: Time) -> Result<Step, Rejection> {
+/// Hears from [another order](pay_through) that it has put the whole amount into suspense. The message is its wallet.
+pub(super) fn paid_through(order: &Order, said: &[u8], now: Time) -> Result<Step, Rejection> {
     let mut body = Body::of(order);
     body.terms.account = codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
     Ok(body.step(now))

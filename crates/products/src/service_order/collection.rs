@@ -4,10 +4,8 @@
 //! only after a definite refusal, so it has no timeout: a bank that has not answered may still pay.
 //! While an attempt is open, the total cannot change and no other attempt starts.
 //!
-//! If the order was confirmed before a restore, only the wallet pays unasked. The lost cluster may have completed the order
-//! and debited a card, and the bank would not recognise a new reference. Credit would reach a card through its autopay.
-//! A later order may repeat a lost one under its number. So the customer record declines every card until the bank's file can
-//! be cleared, and no order falls overdue meanwhile.
+//! After a restore, only the customer starts an attempt while [debts wait](DebtPause). In a cluster that was restored without gates,
+//! only the wallet pays unasked for an order from before.
 
 use ledger::{
     AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,
@@ -22,6 +20,7 @@ use crate::credit::order as credit;
 use crate::event::service_order::{Change, PaidBy};
 use crate::message::service_order::{Source, ToCustomer};
 use crate::model::ids::charge_of;
+use crate::model::pause::DebtPause;
 use crate::model::rate::Rate;
 use crate::model::restore::{held_until, may_have_run};
 use crate::service::Outcome;
@@ -38,6 +37,9 @@ impl Transition<'_> {
 
     /// Starts an attempt in the customer's funding order.
     pub(super) fn collect(&mut self) -> Ruling {
+        if self.paused_until().is_some() {
+            return Ok(());
+        }
         self.open_attempt(Vec::new(), None)?;
         let now = self.present.now;
         let collection = self.collection()?;
@@ -50,6 +52,21 @@ impl Transition<'_> {
         } else {
             ToCustomer::Sources
         })
+    }
+
+    /// When to look again, if a restore keeps the order from collecting.
+    pub(super) fn paused_until(&self) -> Option<Time> {
+        DebtPause::shut_until(self.present.directory, self.present.now)
+    }
+
+    /// Takes back an attempt that was open in the backup. It starts again when the gates are open.
+    fn pause_attempt(&mut self) -> Ruling {
+        let now = self.present.now;
+        let collection = self.collection()?;
+        collection.attempts = collection.attempts.saturating_sub(1);
+        collection.next_attempt = collection.next_attempt.min(now.max(collection.due_at));
+        self.body.stage = Stage::Unpaid;
+        Ok(())
     }
 
     /// Starts an attempt with the one source that the customer has chosen.
@@ -71,6 +88,11 @@ impl Transition<'_> {
 
     /// Tries the next source. If none is left, the attempt fails for the reason given.
     pub(super) fn ask_next_source(&mut self, why: Rejection) -> Ruling {
+        if matches!(self.body.stage, Stage::Collecting { request: None, .. })
+            && self.paused_until().is_some()
+        {
+            return self.pause_attempt();
+        }
         let may_be_paid = self.body.confirmed.is_some_and(|(_, at)| may_have_run(at, self.present));
         let Stage::Collecting { asked, rest, request } = &mut self.body.stage else {
             return Err(Rejection::InvalidCommand);
@@ -125,8 +147,10 @@ impl Transition<'_> {
             return Time(u64::MAX);
         }
         let waiting = self.body.collection.filter(|_| self.present.has(Feature::ReliableAutopay));
+        let pause = DebtPause::of(self.present.directory, self.present.now);
         waiting
             .map_or(Time(0), Collection::first_retry)
+            .max(pause.map_or(Time(0), |pause| pause.until))
             .max(held_until(self.present).unwrap_or_default())
     }
 

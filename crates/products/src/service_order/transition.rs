@@ -33,14 +33,17 @@ impl Transition<'_> {
     /// The step, with the deadline that follows from the stage.
     pub(super) fn into_step(mut self) -> Step {
         self.tell_overdue();
-        let ladder_start = self.ladder_start();
+        let (ladder_start, paused_until) = (self.ladder_start(), self.paused_until());
         let Self { order, present, body, effects } = self;
         let now = present.now;
         let next = match body.stage {
             Stage::Created => Next::Wait(Some(body.expires_at())),
             Stage::Confirmed => Next::Wait(body.deposit_ends_at(present)),
             Stage::Confirming { .. } | Stage::Collecting { .. } => Next::Wait(None),
-            Stage::Unpaid => Next::Wait(body.collection.map(|it| it.deadline(ladder_start))),
+            Stage::Unpaid => {
+                let deadline = body.collection.map(|it| it.deadline(ladder_start));
+                Next::Wait(deadline.map(|due| paused_until.map_or(due, |until| due.max(until))))
+            }
             Stage::Collected { .. } => Next::Wait(Some(now)),
             Stage::Done | Stage::Revoked(_) | Stage::Expired => {
                 let until = body.charge(order.id).and(body.ended_at).map(|at| at.plus_ms(KEPT_MS));

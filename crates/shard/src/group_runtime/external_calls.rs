@@ -56,12 +56,13 @@ const NO_SESSION: SessionId = SessionId(u64::MAX);
 pub trait ExternalCalls: Debug + Send + Sync {
     /// Makes an order's call to a bank, or sends events to an endpoint. Returns the actions to run
     /// on the order in sequence, or none if the result is uncertain. `now` is the cluster's time.
-    /// No result may need a feature level above `level`.
+    /// `origin` goes with a payment to its bank.
     fn run(
         &self,
         order: Order,
         lane: Lane,
         events: Vec<(EventId, Event)>,
+        origin: repayment::Origin,
         now: Time,
     ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
@@ -280,10 +281,14 @@ impl<A: AccountActor> GroupRuntime<A> {
         // An order that the ledger has found due counts as due, even if this node's clock is
         // behind.
         let due_by = now.max(applied_at);
-        let payment = repayment::bank_call(&order).map(|external_call| external_call.payment);
-        if payment.and_then(|payment| payment.manual_since(now)).is_some() {
+        let call = repayment::bank_call(&order);
+        if call.as_ref().and_then(|call| call.payment.manual_since(now)).is_some() {
             self.meter.inquired_after_manual();
         }
+        let origin = call.map_or_else(repayment::Origin::default, |call| {
+            self.shards
+                .with_ledger(shard, |it| repayment::Origin::of(&order, &call, it.directory()))
+        });
         let (mut progress, mut task) = (None, None);
         if order.kind() == AccountKind::Endpoint {
             let body = Body::of(&order);
@@ -306,7 +311,7 @@ impl<A: AccountActor> GroupRuntime<A> {
                 None => Some(Found::Events(Vec::new())),
             };
             let heard = match found {
-                Some(Found::Events(events)) => runner.run(order, lane, events, now).await,
+                Some(Found::Events(events)) => runner.run(order, lane, events, origin, now).await,
                 Some(Found::Action(action)) => {
                     // The action names its round, so its hash can serve as the key. A random key
                     // would make simulations differ.

@@ -69,6 +69,7 @@ fn every_code_has_an_enum_variant() {
             | Failure::RateLimited
             | Failure::TablesStale
             | Failure::BankSilent
+            | Failure::CardsWaiting
             | Failure::ListsNotReady
             | Failure::ArchiveUnavailable
             | Failure::Upgrading

@@ -21,6 +21,7 @@ use ledger::{AccountId, AccountKind, Currency, HoldId, Key, OrderId, Slot, SubKi
 use products::BusinessDate;
 use products::customer::Owner;
 use products::repayment::Bank;
+pub use products::repayment::clearing_id;
 use sha2::{Digest, Sha256};
 
 use super::names::half;
@@ -107,11 +108,13 @@ pub fn correction_ids(repayment: OrderId, side: Bank) -> [OrderId; 2] {
     })
 }
 
-/// The only order that can clear what `booked` put into suspense. It is in the same slot.
+/// The order that refuses repeats of one side of a lost payment without a note. It is in the payment's slot.
 #[must_use]
-pub fn clearing_id(booked: OrderId) -> OrderId {
-    let hash = hash(b"paycore/susp", TenantId(0), &booked.to_u128().to_be_bytes());
-    OrderId::new(AccountKind::Repayment, hash, booked.slot())
+pub fn doubt_id(repayment: OrderId, side: Bank) -> OrderId {
+    let scope =
+        [&repayment.to_u128().to_be_bytes()[..], &[u8::from(side == Bank::Payers)]].concat();
+    let hash = hash(b"paycore/dout", TenantId(0), &scope);
+    OrderId::new(AccountKind::Repayment, hash, repayment.slot())
 }
 
 /// The one order that settles a side of a bank's day in a currency. All are in slot 0, so each

@@ -91,6 +91,14 @@ impl Banks {
         known
     }
 
+    /// # Errors
+    /// If no bank has the name that a request has in `field`.
+    pub fn known(&self, field: &'static str, name: &str) -> Result<KnownBank, Refusal> {
+        let mut fields = Fields::of(TenantId(0));
+        let bank = self.named(&mut fields, field, name);
+        fields.done(bank)
+    }
+
     #[must_use]
     pub fn number(&self, name: &str) -> Option<u16> {
         self.0.get(name).map(|known| known.number)

@@ -3,14 +3,15 @@
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
 use products::closure;
 use products::customer::{self, CardAction};
-use products::repayment::{Action, Bank, Body, clearing, correction};
+use products::repayment::{Action, Bank, Body, Kind, clearing, correction};
 
-use super::answers::Made;
+use super::answers::{Made, timestamp};
 use super::context::TenantContext;
 use super::customers::customer_intent;
-use super::derive::{clearing_id, correction_ids, customer_of, late_id, unasked_id};
+use super::derive::{clearing_id, correction_ids, customer_of, doubt_id, late_id, unasked_id};
+use super::envelopes::money;
 use super::fields::Fields;
-use super::names::{RepaymentId, key};
+use super::names::{RepaymentId, account_name, key};
 use super::refusal::Refusal;
 use super::repayments::{Banks, repayment_id};
 use super::requests::{Intent, intent};
@@ -55,15 +56,28 @@ impl NewClearing {
         Ok(Self { bookings, key, tenant, bank, account, is_collected: asked.is_collected })
     }
 
-    /// The requests that keep the account's schedules and retries from repeating the payment, if a restore may have lost it.
+    /// The requests that tell the doubt of a recovered payment without a note whose it is. The doubt belongs to one of their tenants.
+    #[must_use]
+    pub fn assign(&self, booked: &Order) -> Option<[Intent; 2]> {
+        let side = if self.is_collected { Bank::Cards } else { Bank::Payers };
+        let terms = Body::of(booked).terms;
+        let lost =
+            repayment_with_reference(bank_reference(booked.id, &terms)?, !self.is_collected)?;
+        let action =
+            Action::Assign { account: self.account, case: clearing_id(booked.id) }.encode();
+        let command = Command::Act { order: doubt_id(lost, side), action };
+        Some([self.tenant, TenantId(0)].map(|tenant| intent(self.key, tenant, command.clone())))
+    }
+
+    /// The same for a cluster that was restored without gates, at `restored`: the requests that stop the account's schedules and retries.
     /// The first creates the customer record, which may have been lost too.
     #[must_use]
-    pub fn stop(&self, booked: &Order, index: u64, now: Time) -> Option<[Intent; 2]> {
+    pub fn stop(&self, booked: &Order, restored: Time, now: Time) -> Option<[Intent; 2]> {
         // A lost payment has a reference that paycore made. A stray one has the bank's own.
         let terms = Body::of(booked).terms;
         let lost = bank_reference(booked.id, &terms)
             .and_then(|it| repayment_with_reference(it, !self.is_collected));
-        let is_lost = lost.is_some() && products::may_be_lost(Time::of_restore(index, now), now);
+        let is_lost = lost.is_some() && products::may_be_lost(restored, now);
         is_lost.then(|| {
             let order = customer_of(self.tenant, self.account);
             let lost =
@@ -163,16 +177,44 @@ pub fn suspense_case(
     booked: Option<&Order>,
     banks: &Banks,
 ) -> v1::SuspenseCase {
-    let terms = booked.map(|order| Body::of(order).terms);
-    let card = terms.as_ref().and_then(|terms| terms.to.as_ref().or(terms.from.as_ref()));
-    // Show the bank's reference, by which the payment can be cleared for any tenant.
-    let written = terms.as_ref().and_then(|terms| bank_reference(id.order(), terms));
+    let known = booked.map(|order| case_of(order, banks));
     v1::SuspenseCase {
-        reference: written.map_or_else(|| id.to_string(), str::to_owned),
-        bank: card.map(|card| banks.name(card.bank)).unwrap_or_default(),
-        card: banks.card_name(card),
         amount: line.amount.clone(),
         is_collected: line.side() == v1::Side::Debit,
         book_time: line.post_time,
+        ..known
+            .unwrap_or_else(|| v1::SuspenseCase { reference: id.to_string(), ..Default::default() })
+    }
+}
+
+/// What recovery has put into suspense with this order, if anything.
+#[must_use]
+pub fn recovered_case(booked: &Order, banks: &Banks) -> Option<v1::SuspenseCase> {
+    let body = Body::of(booked);
+    let is_unassigned = body.terms.kind == Kind::Unasked && body.terms.payee.is_none();
+    let amount =
+        body.shortfall().map(|it| it.amount).or(is_unassigned.then_some(body.terms.amount))?;
+    let at = body.progress.first().map(|(_, at)| *at).or(booked.ended_at);
+    Some(v1::SuspenseCase {
+        amount: Some(money(booked.currency, amount.minor())),
+        is_collected: body.terms.to.is_some(),
+        book_time: at.map(timestamp),
+        ..case_of(booked, banks)
+    })
+}
+
+fn case_of(booked: &Order, banks: &Banks) -> v1::SuspenseCase {
+    let body = Body::of(booked);
+    let card = body.terms.to.as_ref().or(body.terms.from.as_ref());
+    // Show the bank's reference, by which the payment can be cleared for any tenant.
+    let written = bank_reference(booked.id, &body.terms);
+    v1::SuspenseCase {
+        reference: written.map_or_else(|| RepaymentId::from(booked.id).to_string(), str::to_owned),
+        bank: card.map(|card| banks.name(card.bank)).unwrap_or_default(),
+        card: banks.card_name(card),
+        account: body.recovered_for().map(account_name).unwrap_or_default(),
+        tenant: body.recovered_tenant(booked).0,
+        awaits_refund: body.shortfall().is_some_and(|it| it.awaits_refund),
+        ..Default::default()
     }
 }

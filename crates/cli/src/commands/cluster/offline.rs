@@ -276,10 +276,11 @@ pub(super) fn restore(
     };
     let old = old_directory(&folders, config.shards)?;
     old_cluster::check_stopped(order, topology, &old)?;
-    let calls_banks = !topology.banks.is_empty() && !settings.is_drill();
-    let raise = raise::needed(&folders, config.shards, birth, calls_banks, invocation)?;
-    let restored =
-        restore_node(&config, birth, &folders, raise, record).map_err(|why| not_restored(&why))?;
+    raise::check_recoverable(birth, manifest, topology)?;
+    raise::announce(&old, invocation);
+    let raise = raise::of(birth, &settings, topology);
+    let restored = restore_node(&config, birth, &folders, Some(&raise), record)
+        .map_err(|why| not_restored(&why))?;
     let groups = restored.into_iter().map(|restored| Group {
         group: restored.group,
         index: restored.index,
@@ -439,10 +440,9 @@ fn folders(dir: &Path, manifest: &Manifest) -> Result<Vec<Folder>, Failure> {
 fn not_restored(why: &RestoreError) -> Failure {
     match why {
         RestoreError::NotEmpty(_) => Failure::coded("DIRECTORY_NOT_EMPTY", why.to_string()),
-        RestoreError::NotANode(_)
-        | RestoreError::Nested(_)
-        | RestoreError::TestClock
-        | RestoreError::LevelTooLow(_) => Failure::config(why.to_string()),
+        RestoreError::NotANode(_) | RestoreError::Nested(_) | RestoreError::TestClock => {
+            Failure::config(why.to_string())
+        }
         RestoreError::Store(_) => Failure::coded("BACKUP_DAMAGED", why.to_string()),
         RestoreError::Log(_) | RestoreError::Disk(_) => {
             Failure::new(app::exit::IO, why.to_string())

@@ -23,7 +23,7 @@ struct Listed {
 }
 
 #[derive(Debug, Serialize)]
-struct Case {
+pub(super) struct Case {
     reference: String,
     /// The card with its bank. Empty if it is another tenant's.
     card: String,
@@ -31,6 +31,13 @@ struct Case {
     /// Whether the amount must be collected, as opposed to paid out.
     collect: bool,
     book_time: String,
+    /// The wallet of a payment that a restore has lost.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    account: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tenant: Option<u32>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    awaits_refund: bool,
 }
 
 impl From<SuspenseCase> for Case {
@@ -41,7 +48,25 @@ impl From<SuspenseCase> for Case {
             amount: Amount::new(case.amount, case.currency),
             collect: case.is_collected,
             book_time: time(case.booked_at),
+            account: case.account.map(|(_, account)| account.to_string()),
+            tenant: case.account.map(|(tenant, _)| tenant.0),
+            awaits_refund: case.awaits_refund,
         }
+    }
+}
+
+impl Case {
+    pub(super) fn line(&self) -> String {
+        let Self { reference, card, amount, collect, book_time, account, tenant, awaits_refund } =
+            self;
+        let next = match (awaits_refund, collect) {
+            (true, _) => "until the merchant repeats the refund",
+            (false, true) => "to be collected",
+            (false, false) => "to be paid out",
+        };
+        let whose =
+            account.as_ref().zip(*tenant).map(|(id, tenant)| format!("  {id} of tenant {tenant}"));
+        format!("{book_time}  {reference}  {amount}  {next}  {card}{}", whose.unwrap_or_default())
     }
 }
 
@@ -63,11 +88,7 @@ impl Show for Listed {
         if self.suspense.is_empty() {
             return "no bank payments are in suspense".to_owned();
         }
-        let line = |Case { reference, card, amount, collect, book_time }: &Case| {
-            let next = if *collect { "to be collected" } else { "to be paid out" };
-            format!("{book_time}  {reference}  {amount}  {next}  {card}")
-        };
-        self.suspense.iter().map(line).collect::<Vec<_>>().join("\n")
+        self.suspense.iter().map(Case::line).collect::<Vec<_>>().join("\n")
     }
 
     fn lines(&self) -> serde_json::Result<Vec<String>> {

@@ -90,7 +90,9 @@ impl<'a> Reader<'a> {
         // Log time stands still while a shard is idle, but interest does not.
         let now = self.api.now(self.caller.deadline).await?.max(log_time);
         let level = self.api.reads.known_level();
-        read(LineView::new(&order, now, spendable, level, position.index))
+        let restore =
+            products::LastRestore::of(&self.api.reads.directory_copy(), position.index, now);
+        read(LineView::new(&order, now, spendable, level, restore))
     }
 
     async fn scan(&self, line: &LineView, scans: &[ChildScan]) -> Result<Vec<Child>, Status> {

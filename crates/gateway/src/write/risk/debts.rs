@@ -95,8 +95,13 @@ impl RiskCheck {
 
 /// The amount is zero if the line would refuse the operation, as it does when a retry comes.
 fn repayment(order: &Order, operation: Operation, now: Time) -> Option<Part> {
-    let credit::Body { account, line, .. } =
-        credit::Body::as_of(order, now, 0, Feature::JudgedDebtPayments.level(), 0)?;
+    let credit::Body { account, line, .. } = credit::Body::as_of(
+        order,
+        now,
+        0,
+        Feature::JudgedDebtPayments.level(),
+        products::LastRestore::default(),
+    )?;
     let outcome = line.apply(line.today(), operation);
     Some(Part {
         by: "card",

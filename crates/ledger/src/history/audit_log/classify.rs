@@ -10,7 +10,7 @@ use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::orders::product::Input;
 use crate::protocol::audit::{Attribution, AuditAction, AuditRecord, Privileged, REFERENCE};
 use crate::protocol::batch::{Command, Request};
-use crate::protocol::directory::{Name, Record};
+use crate::protocol::directory::{CardGate, GateState, Name, Record};
 
 const CLUSTER: TenantId = TenantId(0);
 
@@ -99,6 +99,14 @@ pub(super) fn freeze(
     AuditAction::Freeze.on(account.to_string(), format!("{authority} freeze {change}"))
 }
 
+fn card_gate(bank: u16, record: &Record) -> Privileged {
+    let is_forced =
+        matches!(record, Record::CardGate(CardGate { state: GateState::Forced(_), .. }));
+    let how = if is_forced { "without" } else { "after" };
+    let detail = format!("opened its cards {how} booking the payments that a restore had lost");
+    AuditAction::Bank.on(format!("banks/{bank}"), detail)
+}
+
 fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privileged)> {
     let is_set = *record != Record::Gone;
     let permission = if is_set { "allowed" } else { "forbidden" };
@@ -113,6 +121,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::CredentialCutOff(_)
         | Name::KeyIssuer(_)
         | Name::Restore
+        | Name::NoteKey
         | Name::EnvelopesMoved
         | Name::RulePart(..)
         | Name::FraudReport(_, Reporter::Customer, _)
@@ -120,6 +129,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         Name::RevokedKey(name, _) if *record != Record::Leaked => api_key(name, &Record::Gone),
         Name::ApiKey(name) | Name::RevokedKey(name, _) => api_key(name, record),
         Name::Table(name, from) => (CLUSTER, table(name, *from, is_set)),
+        Name::CardGate(bank) => (CLUSTER, card_gate(*bank, record)),
         Name::Tenant(tenant) => of_tenant(*tenant, tenant_settings(record)),
         Name::TenantPair(one, other) => {
             of_tenant(*one, format!("payments with tenant {} {permission}", other.0))

@@ -1,18 +1,21 @@
 //! The commands that create an order and act on it.
 
 use crate::cross_shard::dispatch::Dispatch;
+use crate::directory::{CardGate, GateState};
+use crate::feature::Feature;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
-use crate::model::id::{OrderId, Time};
-use crate::model::key::Key;
+use crate::model::id::{OrderId, TenantId, Time};
+use crate::model::key::{Key, Operation};
 use crate::orders::order::Order;
 use crate::orders::product::{Input, Present, Products, Trigger};
 use crate::orders::step::{Effect, Step};
-use crate::protocol::batch::{Command, Request};
+use crate::protocol::batch::{Command, KeyReceipt, Request};
 use crate::protocol::child::Parent;
+use crate::protocol::outcome::Posted;
 use crate::protocol::rejection::Rejection;
 use crate::treasury::assets;
 
@@ -100,10 +103,57 @@ impl Ledger {
         self.products.check_restored_key(id, input, key, present)
     }
 
+    /// Whether a new request must wait for a [gate](crate::directory::CardGate). This comes before every rule, because any rejection
+    /// would tell the caller that the request has moved no money.
+    #[inline(never)]
+    pub(crate) fn waits_for_cards(&self, Request { tenant, command, .. }: &Request) -> bool {
+        let waits =
+            |order, input| self.products.waits_for_cards(*tenant, order, input, self.present());
+        let is_shut = |(_, gate): (u16, CardGate)| gate.state == GateState::Shut;
+        if self.directory.card_gates().all(|(_, gate)| gate.opened_at().is_some()) {
+            false
+        } else if let Command::Act { order, action } = command.bare() {
+            waits(*order, Input::Action(action))
+        } else if let Command::Make { order, terms, .. } = command.bare() {
+            waits(*order, Input::Terms(terms))
+        } else {
+            // A denial does not show whether its request names a card.
+            command.is_denial()
+                && command.operation() == Operation::Act
+                && self.directory.card_gates().any(is_shut)
+        }
+    }
+
+    /// Offers the request's [receipt](Present::receipt) to the bank payment that it creates.
+    #[cold]
+    fn offer_receipt(&mut self, position: u16, request: &Request) {
+        if self.has(Feature::CardRecovery) {
+            let posted = Posted { transfer: self.transfer_at(position), at: self.now };
+            self.output.receipt = Some(Box::new(KeyReceipt::new(request, posted)));
+        }
+    }
+
+    /// The order that an action names, or the empty one that it [creates](crate::Product::made_by_action).
+    fn order_for_action(
+        &self,
+        tenant: TenantId,
+        id: OrderId,
+        action: &[u8],
+        fetched: &Fetched,
+    ) -> Option<Order> {
+        if let Some(order) = self.any_order(&id, fetched) {
+            return (order.tenant == tenant).then(|| order.clone());
+        }
+        let product = self.products.of(id).filter(|_| self.is_here(&id.payee()))?;
+        let action = self.action_in_force(id, action);
+        let (tenant, currency) = product.made_by_action(tenant, id, action, self.present())?;
+        Some(Order::new(id, tenant, currency))
+    }
+
     pub(crate) fn make_order(
         &mut self,
         position: u16,
-        &Request { key, tenant, ref command }: &Request,
+        request @ &Request { key, tenant, ref command }: &Request,
         NewOrder { id, currency, terms, seed }: NewOrder<'_>,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
@@ -113,6 +163,9 @@ impl Ledger {
         }
         self.check_restored_key(id, Input::Terms(terms), key)?;
         assets::check_order(id, currency)?;
+        if id.kind() == Some(AccountKind::Repayment) {
+            self.offer_receipt(position, request);
+        }
         let children = &self.read_children(id, Input::Terms(terms), fetched);
         let credential = self.credential_of(command);
         let present =
@@ -135,7 +188,7 @@ impl Ledger {
     pub(crate) fn run_action(
         &mut self,
         position: u16,
-        Request { key, tenant, command }: &Request,
+        request @ Request { key, tenant, command }: &Request,
         id: OrderId,
         action: &[u8],
         fetched: &Fetched,
@@ -144,11 +197,14 @@ impl Ledger {
             return Ok(None);
         }
         self.check_restored_key(id, Input::Action(action), *key)?;
-        let order = self.any_order(&id, fetched).filter(|order| order.tenant == *tenant);
-        let order = order.ok_or(Rejection::OrderNotFound)?.clone();
+        let order = self.order_for_action(*tenant, id, action, fetched);
+        let order = order.ok_or(Rejection::OrderNotFound)?;
         let step = self.decide_action(position, &order, action, Some(command), fetched)?;
         if let Some(Effect::Post(movement)) = step.exclusive() {
             self.check_movement(&order, movement)?;
+        }
+        if step.makes(AccountKind::Repayment.into()) {
+            self.offer_receipt(position, request);
         }
         let is_open = order.ended_at.is_none();
         let dispatch = if is_open { self.run_step(position, &order, &step)? } else { None };

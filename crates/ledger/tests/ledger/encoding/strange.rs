@@ -49,7 +49,7 @@ proptest! {
         let settled = |said: &RequestResult| match said {
             RequestResult::Now(answer) => answer.replayed || answer.outcome.is_err(),
             RequestResult::Later { replayed } => *replayed,
-            RequestResult::NeedsOriginal => false,
+            RequestResult::NeedsOriginal | RequestResult::CardsWaiting => false,
         };
         prop_assert!(world.decide(requests).answers.iter().all(settled));
         world.checkpoint();

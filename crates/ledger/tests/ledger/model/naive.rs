@@ -205,6 +205,7 @@ impl State {
             | Command::Make { .. }
             | Command::Act { .. }
             | Command::Deny { .. }
+            | Command::Remember { .. }
             | Command::Allow(_)
             | Command::Attached(_)
             | Command::SetMetadata { .. }

@@ -374,6 +374,7 @@ fn change(command: &mut Command) {
         | Command::Make { .. }
         | Command::Act { .. }
         | Command::Deny { .. }
+        | Command::Remember { .. }
         | Command::Allow(_)
         | Command::Attached(_)
         | Command::SetMetadata { .. }

@@ -42,6 +42,11 @@ enum WalletState {
 }
 
 impl AutopayState {
+    /// Keeps later retries from taking the id of one that a restore has lost.
+    pub(super) fn note_retry(&mut self, bill: u32, number: u16) {
+        self.last_retry = self.last_retry.max((bill, number));
+    }
+
     pub(super) fn is_wallet_frozen(self) -> bool {
         self.wallet == Some(WalletState::Frozen)
     }
@@ -152,7 +157,8 @@ impl Draft<'_> {
 
     /// The next attempt on the line's date.
     pub(super) fn next_try(&self) -> Option<Time> {
-        let (bill, _) = self.autopay_due().filter(|_| !self.awaits_repayment())?;
+        let (bill, _) =
+            self.autopay_due().filter(|_| !self.awaits_repayment() && !self.is_gate_shut())?;
         self.tries(bill).find(|at| *at > self.body.personal.tried_until)
     }
 
@@ -228,6 +234,10 @@ impl Draft<'_> {
 
     /// Asks the card, or else the wallet. Returns whether that made an activity.
     fn attempt(&mut self, id: ActivityId, bill: u32, owed: u64, card: Option<CardId>) -> bool {
+        if self.is_autopay_paused() {
+            return false;
+        }
+        let card = card.filter(|_| !self.has_lost_repayment());
         let is_wallets_turn = card.is_some() && self.may_hold_cleared_debit();
         // The next try takes the rest from the card.
         if is_wallets_turn && self.collect_from(None, id, owed) > 0 {

@@ -11,10 +11,12 @@ use super::pending::Pending;
 use super::person::Personal;
 use super::repeats::RecentCorrections;
 use super::{Activity, Earned, Terms};
+use crate::event::credit::ActivityId;
 use crate::loan::line::Line;
 use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
 use crate::model::ids::line_id;
+use crate::model::pause::LastRestore;
 use crate::tables::CreditProduct;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,6 +57,8 @@ pub struct Body {
     /// Whether it has been in debt ever since that review.
     pub(super) has_restored_debt: bool,
     pub(super) corrections: RecentCorrections,
+    /// The pending activities that a restore had lost.
+    pub(super) lost: Vec<ActivityId>,
 }
 
 /// Whether a bill was paid on time.
@@ -90,6 +94,7 @@ impl Body {
             reviewed_at: Time(0),
             has_restored_debt: false,
             corrections: RecentCorrections::default(),
+            lost: Vec::new(),
         }
     }
 
@@ -100,13 +105,19 @@ impl Body {
     }
 
     /// The line as a request at this time would find it, after all its timers. `spendable` is the
-    /// wallet's available balance, and `index` is that of the shard's log, which shows a restore.
+    /// wallet's available balance.
     /// The line's date stays behind while a card repayment is pending.
     #[must_use]
-    pub fn as_of(order: &Order, now: Time, spendable: u64, level: u32, index: u64) -> Option<Self> {
+    pub fn as_of(
+        order: &Order,
+        now: Time,
+        spendable: u64,
+        level: u32,
+        restore: LastRestore,
+    ) -> Option<Self> {
         let body = Self::read(order)?;
         let spendable = if body.autopay.is_wallet_frozen() { 0 } else { spendable };
-        let mut draft = Draft::projection(order, body, now, spendable, level, index);
+        let mut draft = Draft::projection(order, body, now, spendable, level, restore);
         draft.catch_up();
         Some(draft.body)
     }

@@ -18,6 +18,7 @@ use crate::event::credit::{ActivityId, ActivityKind, ActivityState, CreditEvent}
 use crate::loan::line::{BillEnd, Event, Mark, Operation, Outcome, Record, Status};
 use crate::model::calendar::BusinessDate;
 use crate::model::ids::Wallet;
+use crate::model::pause::{DebtPause, LastRestore};
 use crate::score;
 
 /// Maximum bill results kept until the borrower has a score. A new score looks back six months.
@@ -29,8 +30,9 @@ pub(super) struct Draft<'a> {
     pub(super) now: Time,
     /// The cluster's feature level. A line's own stops at 5.
     level: u32,
-    /// When the cluster was restored from a backup, or long ago.
+    /// When the cluster was restored without gates, or long ago.
     pub(super) restored: Time,
+    pub(super) pause: Option<DebtPause>,
     pub(super) journal: Journal,
     pub(super) payment: Option<FinancedPayment>,
     pub(super) effects: Vec<Effect>,
@@ -49,8 +51,9 @@ impl<'a> Draft<'a> {
         let wallet = present.account(body.account).filter(can_repay);
         let borrower = Some(Borrower::new(order, body.account, present));
         let spendable = wallet.map_or(0, Account::available);
-        let (now, level, index) = (present.now, present.level(), present.transfer().index);
-        Self { borrower, ..Self::projection(order, body, now, spendable, level, index) }
+        let (now, level) = (present.now, present.level());
+        let restore = LastRestore::of(present.directory, present.transfer().index, now);
+        Self { borrower, ..Self::projection(order, body, now, spendable, level, restore) }
     }
 
     /// A draft for a reader. It is never committed, and assumes that the wallet's rules allow autopay.
@@ -60,11 +63,11 @@ impl<'a> Draft<'a> {
         now: Time,
         spendable: u64,
         level: u32,
-        index: u64,
+        restore: LastRestore,
     ) -> Self {
         body.upgrade(level);
         let spares_cards = Feature::RestoredSchedules.is_on_at(level);
-        let restored = if spares_cards { Time::of_restore(index, now) } else { Time(0) };
+        let restored = if spares_cards { restore.by_clock } else { Time(0) };
         let (journal, effects) = (Journal::default(), Vec::new());
         Self {
             order,
@@ -72,6 +75,7 @@ impl<'a> Draft<'a> {
             now,
             level,
             restored,
+            pause: restore.pause,
             journal,
             payment: None,
             effects,
@@ -312,7 +316,7 @@ impl<'a> Draft<'a> {
         self.call_bank(present)?;
         self.count_towards_cap(present);
         self.tell_closed_wallet(present);
-        let due = self.deadline().map(|due| due.max(self.now.plus_ms(1)));
+        let due = self.deadline().map(|due| self.after_pause(due).max(self.now.plus_ms(1)));
         let mut step = Step::new(self.body.stored(), due);
         if !self.journal.is_empty() || self.payment.is_some() {
             step = step.post(self.journal.movement(self.body.account)?.financing(self.payment));

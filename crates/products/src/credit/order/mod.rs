@@ -27,6 +27,7 @@ mod pending;
 mod person;
 mod product;
 mod raise;
+mod recovery;
 mod rejection;
 mod repeats;
 mod requests;

@@ -65,6 +65,13 @@ impl Pending {
         self.approved.card.is_some()
     }
 
+    /// Notes that the lost cluster has created its bank order.
+    pub(super) fn mark_sent(&mut self, bank: Option<(u16, OrderId)>) -> Result<(), Rejection> {
+        self.approved.card.take().ok_or(Rejection::OrderExists)?;
+        self.activity.bank = bank;
+        Ok(())
+    }
+
     pub(super) const fn waits_until(&self) -> Time {
         self.since.plus_ms(BANK_WAIT_MS)
     }
@@ -94,7 +101,10 @@ impl Draft<'_> {
     /// Creates the bank order for the newest activity that lacks one. A step can create only one
     /// order.
     pub(super) fn call_bank(&mut self, present: Present<'_>) -> Result<(), Rejection> {
-        let Some(pending) = self.body.pending.iter_mut().rfind(|it| it.is_unsent()) else {
+        let may_send = |it: &&mut Pending| {
+            it.approved.card.as_ref().is_some_and(|card| !present.directory.is_gate_shut(card.bank))
+        };
+        let Some(pending) = self.body.pending.iter_mut().rfind(may_send) else {
             return Ok(());
         };
         let (line, card) = (self.order.id, pending.approved.card.take());
@@ -107,7 +117,12 @@ impl Draft<'_> {
             (Kind::Payment, card, None, Some(line.payee()))
         };
         let (account, amount) = (self.body.account, Amount::from_minor(pending.activity.amount)?);
-        let counted = Some((line, encode(&pending.activity.id)));
+        let note = if present.has(Feature::CardRecovery) {
+            pending.note()
+        } else {
+            encode(&pending.activity.id)
+        };
+        let counted = Some((line, note));
         let terms = repayment::Terms { kind, account, amount, fee: 0, from, to, payee, counted };
         self.effects.push(Effect::MakeUnpaid(AccountKind::Repayment.into(), terms.encode()));
         Ok(())
@@ -124,7 +139,7 @@ impl Draft<'_> {
             self.effects.push(Effect::Send(collector, encode(&answer)));
         }
         if has_moved || (Plant::BillReturnedPurchase.is_on() && pending.activity.card.is_none()) {
-            if pending.hold.is_some() {
+            if pending.hold.is_some() && !self.body.lost.contains(&id) {
                 pending.activity.date = self.today();
             }
             self.body.pending.push(Pending { is_confirmed: true, ..pending });
@@ -132,6 +147,7 @@ impl Draft<'_> {
             self.continue_autopay(&pending.activity, true);
             return Ok(());
         }
+        self.body.lost.retain(|lost| *lost != id);
         if let Some(hold) = pending.hold {
             self.perform(Operation::Release(hold))?;
         }
@@ -159,11 +175,10 @@ impl Draft<'_> {
 
     /// Books the confirmed activities whose date the line has reached.
     pub(super) fn book_confirmed(&mut self) {
-        let today = self.body.line.today();
-        let is_ready = |it: &Pending| it.is_confirmed && it.activity.date <= today;
-        while let Some(place) = self.body.pending.iter().position(is_ready) {
+        while let Some(place) = self.next_to_book() {
             let pending = self.body.pending.remove(place);
             let Pending { activity, .. } = pending;
+            self.body.lost.retain(|lost| *lost != activity.id);
             // On failure the money stays in credit clearing, where the audit shows it.
             let Ok(outcome) = self.outcome_of(&pending) else { continue };
             if activity.kind == ActivityKind::Repayment {
@@ -179,6 +194,18 @@ impl Draft<'_> {
             }
             self.book_early_refunds(&pending);
         }
+    }
+
+    /// Lost activities come back in any order, so they wait until all are there.
+    fn next_to_book(&self) -> Option<usize> {
+        let (today, lost) = (self.body.line.today(), &self.body.lost);
+        let must_wait = |it: &Pending| self.is_gate_shut() && lost.contains(&it.activity.id);
+        let all = self.body.pending.iter().enumerate();
+        let mut ready =
+            all.filter(|(_, it)| it.is_confirmed && it.activity.date <= today && !must_wait(it));
+        let next =
+            if lost.is_empty() { ready.next() } else { ready.min_by_key(|(_, it)| it.since) };
+        next.map(|(place, _)| place)
     }
 
     /// The money has already moved. So if a plan can no longer be started, settled or prepaid as

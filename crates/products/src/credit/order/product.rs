@@ -224,7 +224,11 @@ fn receive(
             Message::Collect { payee, charge, amount } => {
                 draft.pay_for(from, payee, charge, amount, present)?;
             }
-            Message::Resolved { note, has_moved } => draft.resolve(decode(&note)?, has_moved)?,
+            Message::Resolved { note, has_moved } => {
+                let id = codec::peek_hot(&note).map_err(|_| Rejection::InvalidCommand)?;
+                draft.resolve(id, has_moved)?;
+            }
+            Message::Recover { note, made_at } => draft.recover(from, &note, made_at)?,
             Message::WalletChanged => draft.resume_autopay(present),
         }
     }

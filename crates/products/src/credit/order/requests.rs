@@ -60,6 +60,7 @@ impl Draft<'_> {
     pub(super) fn ask(&mut self, action: Action, present: Present<'_>) -> Result<(), Rejection> {
         let operation = action.operation().ok_or(Rejection::InvalidCommand);
         let repayment = self.activity(ActivityKind::Repayment, 0, present);
+        let repayment = Activity { date: self.repayment_date(), ..repayment };
         let cancellation = Activity { kind: ActivityKind::Cancellation, ..repayment };
         match action {
             Action::Pay(purchase) => self.pay(purchase, present),

@@ -1,4 +1,4 @@
-//! What a line does after its cluster was restored from a backup.
+//! What a line does in a cluster that was [restored without gates](crate::model::restore).
 //!
 //! The lost cluster may have debited autopay's card for the line's debt, and the bank would not recognise a new reference.
 //! So the line is reviewed once: before its first request or message, or else when the day of the restore ends. If the

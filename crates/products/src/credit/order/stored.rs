@@ -31,6 +31,7 @@ impl Encode for Body {
             encode_numbered(8, &self.has_restored_debt, encoder)?;
             encode_numbered(9, &self.corrections, encoder)?;
             encode_numbered(10, &self.line.unlisted_purchases, encoder)?;
+            encode_numbered(11, &self.lost, encoder)?;
         }
         Ok(())
     }
@@ -61,6 +62,7 @@ impl<C> Decode<C> for Body {
             reviewed_at: Time(0),
             has_restored_debt: false,
             corrections: RecentCorrections::default(),
+            lost: Vec::new(),
         };
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
@@ -74,6 +76,7 @@ impl<C> Decode<C> for Body {
             body.has_restored_debt = decode_numbered(8, decoder)?;
             body.corrections = decode_numbered(9, decoder)?;
             body.line.unlisted_purchases = decode_numbered(10, decoder)?;
+            body.lost = decode_numbered(11, decoder)?;
         }
         Ok(body)
     }

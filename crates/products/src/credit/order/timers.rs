@@ -26,7 +26,7 @@ impl Draft<'_> {
             return true;
         }
         let stops = self.body.pending.iter().filter(|pending| pending.stops_clock(self.now));
-        let until = stops.map(|pending| pending.activity.date).fold(self.today(), Ord::min);
+        let until = stops.map(|pending| pending.activity.date).fold(self.last_date(), Ord::min);
         let before = self.body.line.today();
         let until = self.autopay_due().map_or(until, |_| until.min(before.plus_days(1)));
         if until > before {

@@ -272,6 +272,13 @@ impl Body {
         self.missed(id).filter(|_| !is_repaid)
     }
 
+    /// Records that the lost cluster has created an entry's repayment.
+    pub(in crate::customer) fn start_lost_entry(&mut self, id: EntryId) {
+        if let Some(entry) = self.entry_mut(id).filter(|entry| entry.next().is_some()) {
+            entry.state = EntryState::UnderWay;
+        }
+    }
+
     /// Ends every entry that has no repayment yet.
     pub(in crate::customer) fn miss_planned(&mut self) -> Vec<Report> {
         let mut missed = Vec::new();

@@ -55,6 +55,11 @@ impl Line {
         require(self.holds.insert(id, amount).is_none(), LineRefusal::HoldExists)
     }
 
+    /// Holds a draw that a restore has lost. The bank has paid it, so neither the limit nor the line's status counts.
+    pub(crate) fn hold_lost(&mut self, id: u128, amount: u64) {
+        self.holds.insert(id, amount.min(LIMIT_MAX));
+    }
+
     pub(super) fn release(&mut self, id: u128) -> Result<u64, LineRefusal> {
         self.holds.remove(&id).ok_or(LineRefusal::Missing(Missing::Hold))
     }

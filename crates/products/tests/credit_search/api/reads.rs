@@ -37,7 +37,13 @@ impl Api {
     pub(crate) fn view(&self, line: OrderId, wallet: AccountId) -> Option<LineView> {
         let (order, spendable) = (self.cluster.order(line)?, self.balance(wallet).cast_unsigned());
         self.count("GetCreditLine");
-        LineView::new(&order, self.cluster.now, spendable, self.cluster.level(), 0)
+        LineView::new(
+            &order,
+            self.cluster.now,
+            spendable,
+            self.cluster.level(),
+            products::LastRestore::default(),
+        )
     }
 
     fn records(&self, line: &LineView, part: History) -> Vec<Child> {

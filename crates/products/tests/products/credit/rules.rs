@@ -156,7 +156,15 @@ impl Borrower {
         let world = &self.scene.groups[0];
         let spendable = self.scene.balance(self.scene.payer).try_into().unwrap();
         let level = world.ledger.directory().level();
-        Body::as_of(&world.order(&self.line).unwrap(), world.at, spendable, level, 0).unwrap().line
+        Body::as_of(
+            &world.order(&self.line).unwrap(),
+            world.at,
+            spendable,
+            level,
+            products::LastRestore::default(),
+        )
+        .unwrap()
+        .line
     }
 }
 

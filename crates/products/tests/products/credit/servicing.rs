@@ -98,7 +98,14 @@ impl Borrower {
     pub(super) fn owes(&self) -> u64 {
         let world = &self.scene.groups[0];
         let (order, level) = (world.order(&self.line).unwrap(), world.ledger.directory().level());
-        let body = products::credit::order::Body::as_of(&order, world.at, 0, level, 0).unwrap();
+        let body = products::credit::order::Body::as_of(
+            &order,
+            world.at,
+            0,
+            level,
+            products::LastRestore::default(),
+        )
+        .unwrap();
         body.line.owed().iter().map(|debt| debt.amount).sum()
     }
 

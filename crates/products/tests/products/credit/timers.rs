@@ -34,7 +34,7 @@ fn a_request_years_behind_finds_what_the_timers_would_have_left() {
             midnight("2031-01-15"),
             OPENING + 240_000,
             ledger::directory::LEVEL_2,
-            0,
+            products::LastRestore::default(),
         )
         .unwrap();
         it.jump(midnight("2031-01-15"));

@@ -94,12 +94,18 @@ impl Reader<'_> {
     }
 
     pub(super) async fn credit_lines(&self) -> Rows<v1::CreditLine> {
-        let (level, index) = self.replica.with_ledger(|it| (it.directory().level(), it.index()));
+        let (level, restore) = self.replica.with_ledger(|it| {
+            (
+                it.directory().level(),
+                products::LastRestore::of(it.directory(), it.index(), it.now()),
+            )
+        });
         Ok(self.orders().await?.filter_map(|_, order| {
             let account = products::credit::order::Body::read(&order)?.account;
             let (now, wallet) = self.replica.with_ledger(|it| (it.now(), it.account(&account)));
             let spendable = wallet.map_or(0, |wallet| wallet.available());
-            let row = convert::credit::LineView::new(&order, now, spendable, level, index)?.line();
+            let row =
+                convert::credit::LineView::new(&order, now, spendable, level, restore)?.line();
             self.has_state(row.state).then_some(row)
         }))
     }

@@ -30,9 +30,15 @@ pub struct LineView {
 }
 
 impl LineView {
-    /// The line in an order, at a time, feature level and log index. `spendable` is what a late autopay would find in the wallet.
-    pub fn new(order: &Order, now: Time, spendable: u64, level: u32, index: u64) -> Option<Self> {
-        let body = Body::as_of(order, now, spendable, level, index)?;
+    /// The line in an order, at a time and feature level. `spendable` is what a late autopay would find in the wallet.
+    pub fn new(
+        order: &Order,
+        now: Time,
+        spendable: u64,
+        level: u32,
+        restore: products::LastRestore,
+    ) -> Option<Self> {
+        let body = Body::as_of(order, now, spendable, level, restore)?;
         let id = LineId::new(body.account, &body.product);
         Some(Self { order: order.id, id, currency: order.currency, body })
     }

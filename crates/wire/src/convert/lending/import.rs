@@ -134,9 +134,15 @@ impl LoanImport {
         now: Time,
     ) -> Result<ImportedLoan, Status> {
         let line = match order {
-            Some(order) => Body::as_of(order, now, spendable, directory.level(), 0)
-                .map(|it| it.line)
-                .ok_or(Rejection::InvalidCommand),
+            Some(order) => Body::as_of(
+                order,
+                now,
+                spendable,
+                directory.level(),
+                products::LastRestore::of(directory, 0, now),
+            )
+            .map(|it| it.line)
+            .ok_or(Rejection::InvalidCommand),
             None => self.terms().new_line(directory, now),
         };
         let line = line.map_err(|why| status::rejection(&why, false))?;

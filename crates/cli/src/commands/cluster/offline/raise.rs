@@ -1,51 +1,65 @@
-//! A restore raises an old backup to the floor at once, so that no deadline runs under old rules.
-//!
-//! That matters most for cards: the rules that spare what the lost cluster may have paid begin at the floor.
+//! A restored cluster has the rules for a restore from its first entry, so that no deadline runs under older ones.
 
 use app::Invocation;
+use app::config::Topology;
 use app::exit::Failure;
-use consensus::backup::{Folder, Raise, RestoreId};
-use ledger::{AccountKind, Books, Feature, Order, Shards, Time};
+use consensus::backup::{Raise, RestoreId};
+use ledger::{Directory, Time};
+use wire::FixedSettings;
+use wire::convert::Refusal;
 
-const RULES: Feature = Feature::RestoredSchedules;
+use crate::backup::Manifest;
 
-/// The raise that a backup needs. It needs the time of the restore, so with an id that lacks one, the cluster
-/// raises itself when it starts. Such an id is refused if the cluster would use cards.
-pub(super) fn needed(
-    folders: &[Folder],
-    shards: Shards,
+/// Refuses what would keep the cluster from learning what its banks have paid.
+pub(super) fn check_recoverable(
     id: RestoreId,
-    calls_banks: bool,
-    invocation: &Invocation,
-) -> Result<Option<Raise>, Failure> {
-    if id.made_ms().is_none() && calls_banks && has_cards(folders, shards)? {
+    manifest: &Manifest,
+    topology: &Topology,
+) -> Result<(), Failure> {
+    let had_banks = FixedSettings::from_iter(manifest.settings.clone()).banks().next().is_some();
+    if id.is_drill() || (topology.banks.is_empty() && !had_banks) {
+        return Ok(());
+    }
+    if id.made_ms().is_none() {
         return Err(Failure::usage(
             "--restore-id: this id does not record the time of the restore, so the cluster would repeat card payments that the old one has made",
         )
         .with_hint("empty every node's directory, and restore the first node without --restore-id"));
     }
-    if folders.iter().all(|it| RULES.is_on_at(it.level())) {
-        return Ok(None);
+    let (old, new) = (&manifest.cluster, &topology.name);
+    if old != new {
+        let what = format!(
+            "`name` is `{new}` in the topology, but the banks know the backup's cluster as `{old}`"
+        );
+        return Err(
+            Failure::coded("BACKUP_MISMATCH", what).with_hint(format!("set `name = \"{old}\"`"))
+        );
     }
-    invocation.screen.warn(format_args!(
-        "the cluster will serve at feature level {}, which is above the backup's; restore and run every node and gateway with this release",
-        RULES.level()
-    ));
-    Ok(id.made_ms().map(|made_ms| Raise { feature: RULES, at: Time(made_ms) }))
+    Ok(())
 }
 
-fn has_cards(folders: &[Folder], shards: Shards) -> Result<bool, Failure> {
-    // A payment can be refunded to a card that is not bound any more.
-    let has_card = |order: &Order| {
-        products::customer::has_cards(order) || order.kind() == AccountKind::Repayment
-    };
-    for (shard, folder) in (0..shards.count()).zip(folders) {
-        let ledger = folder
-            .read(Books { shard, shards })
-            .map_err(|why| Failure::coded("BACKUP_DAMAGED", why.to_string()))?;
-        if ledger.awake_orders().any(has_card) {
-            return Ok(true);
+/// `settings` are those of the backup and the topology together.
+pub(super) fn of(id: RestoreId, settings: &FixedSettings, topology: &Topology) -> Raise {
+    let is_configured = |number| topology.banks.iter().any(|bank| bank.number == number);
+    let banks = settings.banks().map(|number| (number, is_configured(number))).collect();
+    Raise { at: Time(id.made_ms().unwrap_or(0)), banks }
+}
+
+/// Says that the backup is raised. The questions of that raise cannot stop a restore, so they are shown with it.
+pub(super) fn announce(backup: &Directory, invocation: &Invocation) {
+    let (level, screen) = (Raise::RULES.level(), &invocation.screen);
+    if backup.has(Raise::RULES) {
+        return;
+    }
+    screen.warn(format_args!(
+        "the cluster will serve at feature level {level}, which is above the backup's; restore and run every node and gateway with this release"
+    ));
+    if let Some(Err(Refusal::Unanswered(open))) = wire::raise::check(backup, level, &[], true) {
+        for question in open {
+            screen.warn(format_args!(
+                "a question of level {level} is open, and its last choice holds until you decide: {}",
+                question.description
+            ));
         }
     }
-    Ok(false)
 }

@@ -111,7 +111,14 @@ impl Person {
         let order = world.order(&id).unwrap();
         let wallet = Party { account: Body::read(&order).unwrap().account, ..self.shop };
         let (level, index) = (world.ledger.directory().level(), world.ledger.index());
-        Body::as_of(&order, world.at, self.balance(wallet), level, index).unwrap()
+        Body::as_of(
+            &order,
+            world.at,
+            self.balance(wallet),
+            level,
+            products::LastRestore::of(world.ledger.directory(), index, world.at),
+        )
+        .unwrap()
     }
 
     /// What it takes to clear a line today.

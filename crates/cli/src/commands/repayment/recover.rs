@@ -1,0 +1,144 @@
+//! `paycore repayment recover`: books the card payments that a restore has lost, and opens the cards.
+
+use client::Client;
+use serde::Serialize;
+
+use super::super::context::CliContext;
+use super::suspense::Case;
+use app::exit::Failure;
+use app::output::{Paint, Show};
+
+/// The cases that are shown for one bank. `paycore repayment suspense` lists them all.
+const CASES_SHOWN_MAX: usize = 10_000;
+
+/// Book the card payments that a restore has lost, and open the cards
+///
+/// Each bank's adapter fences the old cluster, and lists what it has paid since the backup. Every lost payment is
+/// created again, so that its retry replays. Until then, requests that use the bank's cards get CARDS_WAITING, and
+/// schedules and debts wait. Run it before clients return. It can be interrupted and run again, and exits with 0 once no
+/// bank waits. Operators only.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore repayment recover")]
+pub(super) struct Args {
+    /// Only this bank, as named in the topology. It also books a bank that was opened with --open-anyway
+    #[arg(long, value_name = "BANK")]
+    bank: Option<String>,
+    /// Open the bank's cards without booking anything, so that retries and schedules may use them twice. The audit log
+    /// records REASON
+    #[arg(long, value_name = "REASON", requires = "bank")]
+    open_anyway: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Report {
+    banks: Vec<Bank>,
+    /// The banks whose cards still wait, also those that were not asked.
+    waiting: Vec<String>,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct Bank {
+    bank: String,
+    /// Whether its cards work.
+    open: bool,
+    recovered: u64,
+    without_note: u64,
+    in_suspense: usize,
+    cases: Vec<Case>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    awaited_file: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+    /// The token of the next page. `None` when no page is left, or after a failure.
+    #[serde(skip)]
+    next: Option<String>,
+}
+
+impl Bank {
+    /// Books pages until the debits are done, or else all of them.
+    async fn book(&mut self, client: &Client, stops_after_debits: bool) -> Result<(), Failure> {
+        while let Some(token) = self.next.take() {
+            let page = client.recover_cards(&self.bank, &token).await?;
+            self.recovered = self.recovered.saturating_add(page.recovered.into());
+            self.without_note = self.without_note.saturating_add(page.without_note.into());
+            self.in_suspense = self.in_suspense.saturating_add(page.cases.len());
+            self.cases.extend(page.cases.into_iter().map(Case::from));
+            self.cases.truncate(CASES_SHOWN_MAX);
+            (self.next, self.awaited_file) = (page.next, page.awaited_file);
+            if stops_after_debits && page.has_debits {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn text(&self, paint: Paint) -> String {
+        let Self { bank, recovered, without_note, in_suspense, .. } = self;
+        let state = if self.open { paint.good("cards are open") } else { paint.bad("cards wait") };
+        let mut lines = vec![format!(
+            "{bank}: {state} · {recovered} lost payments recovered · {without_note} without a note · {in_suspense} in suspense"
+        )];
+        lines.extend(self.cases.iter().map(|case| format!("  {}", case.line())));
+        lines.extend(
+            self.awaited_file
+                .iter()
+                .map(|date| format!("  waiting for the bank's complete file of {date}")),
+        );
+        lines.extend(self.error.iter().map(|why| format!("  {why}")));
+        lines.join("\n")
+    }
+}
+
+impl Show for Report {
+    fn text(&self, paint: Paint) -> String {
+        if self.banks.is_empty() {
+            return "no bank's cards are waiting".to_owned();
+        }
+        self.banks.iter().map(|bank| bank.text(paint)).collect::<Vec<_>>().join("\n")
+    }
+}
+
+pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
+    app::block_on(async {
+        let client = context.connect().await?;
+        let names = match &args.bank {
+            Some(bank) => vec![bank.clone()],
+            None => client.waiting_banks().await?,
+        };
+        if let Some((bank, reason)) = args.bank.as_ref().zip(args.open_anyway.as_ref()) {
+            client.open_cards_anyway(bank, reason).await?;
+        }
+        let next = args.open_anyway.is_none().then(String::new);
+        let start = |bank| Bank { bank, next: next.clone(), ..Bank::default() };
+        let mut banks: Vec<Bank> = names.into_iter().map(start).collect();
+        let failure = book_all(&mut banks, &client).await;
+        let waiting = client.waiting_banks().await?;
+        banks.iter_mut().for_each(|bank| bank.open = !waiting.contains(&bank.bank));
+        let unfinished = banks.iter().find_map(|bank| bank.awaited_file.clone());
+        context.screen().show(&Report { banks, waiting })?;
+        failure.or_else(|| unfinished.as_deref().map(awaits_file)).map_or(Ok(()), Err)
+    })
+}
+
+/// One bank's debits may have funded another's payouts, so all debits come first. A bank that fails does not stop the others.
+/// Returns the first failure.
+async fn book_all(banks: &mut [Bank], client: &Client) -> Option<Failure> {
+    let mut first = None;
+    for stops_after_debits in [true, false] {
+        for bank in &mut *banks {
+            if let Err(why) = bank.book(client, stops_after_debits).await {
+                bank.error = Some(why.message().to_owned());
+                first.get_or_insert(why);
+            }
+        }
+    }
+    first
+}
+
+fn awaits_file(date: &str) -> Failure {
+    let what = format!(
+        "an adapter cannot list all lost payments, and its file of {date} is not complete yet"
+    );
+    Failure::coded("CARDS_WAITING", what)
+        .with_hint("a day's file is due at 10:00 on the next day; run this command again then")
+}

@@ -1,0 +1,377 @@
+//! Books a bank payment that a restore has lost, from its [note](super::Note) and the bank's word.
+//!
+//! The payment is created again under its old id, as it was before the bank answered. It then hears the bank like any other, so
+//! every kind ends as it would have. A step has one journal, so the payment sends itself a message for each:
+//!
+//! | Step | What happens |
+//! | --- | --- |
+//! | Recover | The order is created. A credit line gets its activity back; a refund asks its payment what the wallet has received |
+//! | Start | A payout leaves the wallet, and what that lacks goes to suspense. The customer record marks the schedule as run |
+//! | Hear | The bank's word is applied. A payout from another card proves that card's debit |
+//! | Forward | A card payment goes on to its payee. For a service order, or if the payee refuses it, it stays in the wallet |
+//!
+//! The request is answered after the last step, so the gate opens only on finished books. Until then every other step of the
+//! bank's payments waits, because the lost cluster may have taken it too.
+//!
+//! Invariant: recovery sends nothing to a card that the lost cluster had not begun to send, under the same reference.
+
+use bincode::{Decode, Encode};
+use ledger::{
+    Account, AccountId, AccountKind, Amount, Clearing, Draw, Effect, Movement, Order, OrderId,
+    Payout, Present, Purpose, Rejection, Spending, Step, Successor, TenantId, Time, TransferId,
+    Trigger,
+};
+
+use super::course::{Bank, Course, Goal};
+use super::note::Note;
+use super::order::{Body, Ended, Terms, encode, hear_in, not_paid};
+use super::{credit, suspense};
+use crate::bank::{Fate, Word};
+use crate::event::repayment::{Kind, State};
+use crate::message::credit::Message;
+use crate::message::recovery::ToPayment;
+use crate::model::ids::{Wallet, clearing_id, is_service_order};
+use crate::model::pause::next_look;
+use crate::tables::tariff::Funding;
+
+/// The lost refunds that one payment remembers. A charge has at most 50 refunds.
+const CLAIMS_MAX: usize = 64;
+
+/// What a restore has done to a bank payment. Other payments have the default, which takes no bytes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Recovery {
+    /// Whether the lost cluster created the order.
+    pub(super) is_lost: bool,
+    /// Whether money that the payee refuses must not go back to the card.
+    keeps_money: bool,
+    booking: Option<Booking>,
+    /// What the wallet lacked of a payout.
+    shortfall: Option<Shortfall>,
+    /// The clearing and the amount of each refund that has reached the card, but not yet the wallet.
+    claims: Vec<(OrderId, Amount)>,
+    /// Whether the order only stands for a lost payment that had [no note](super::unnoted).
+    pub(super) is_doubt: bool,
+    /// The wallet's tenant, if the order is the operator's.
+    tenant: Option<TenantId>,
+}
+
+/// A request to recover the payment, until it is answered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+struct Booking {
+    request: TransferId,
+    side: Bank,
+    /// `None` once it is applied.
+    word: Option<Word>,
+    /// When the lost cluster created the order. `None` if this cluster had it.
+    made_at: Option<Time>,
+}
+
+/// The part of a lost payout that is in suspense.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Shortfall {
+    pub amount: Amount,
+    /// Whether it is a refund that the merchant has yet to repeat, which clears it.
+    pub awaits_refund: bool,
+}
+
+/// Why a customer record hears of a payment that it has not made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Lost {
+    Started,
+    Ended,
+}
+
+impl Recovery {
+    pub(super) fn of_unnoted(is_doubt: bool, wallet: Option<&Account>) -> Self {
+        Self { is_lost: true, is_doubt, tenant: wallet.map(|it| it.tenant), ..Self::default() }
+    }
+
+    /// Whether the lost cluster may have returned the payment's money to its card already.
+    pub(super) const fn must_keep_money(&self) -> bool {
+        self.is_lost || self.keeps_money || self.booking.is_some()
+    }
+
+    /// Gives up the claims that this much would have paid.
+    pub(super) fn drop_claims(&mut self, arrived: u64) {
+        self.claims.retain(|(_, amount)| amount.minor() > arrived);
+    }
+}
+
+impl Body {
+    #[must_use]
+    pub const fn shortfall(&self) -> Option<Shortfall> {
+        self.recovery.shortfall
+    }
+
+    /// The wallet of a payment that a restore has lost, if that is known.
+    #[must_use]
+    pub fn recovered_for(&self) -> Option<AccountId> {
+        let account = self.terms.account;
+        (self.recovery.is_lost && account != AccountId::in_slot(0, account.slot()))
+            .then_some(account)
+    }
+
+    /// The tenant of that wallet.
+    #[must_use]
+    pub fn recovered_tenant(&self, order: &Order) -> TenantId {
+        self.recovery.tenant.unwrap_or(order.tenant)
+    }
+}
+
+/// Whether an order takes from a wallet what its bank has paid already. The lost cluster has checked the wallet's consent.
+pub(crate) fn is_approved_by_bank(order: &Order) -> bool {
+    // Only recovery acts on a payment that has no body yet.
+    order.body.is_empty() || Body::of(order).recovery.is_lost
+}
+
+/// Begins to book what the bank says of one side of a payment.
+///
+/// # Errors
+/// [`Rejection::OrderExists`] if the cluster has the payment, which still hears the word. [`Rejection::PaymentDeclined`] if it
+/// is lost, but has moved no money.
+pub(super) fn recover(
+    order: &Order,
+    note: Note,
+    side: Bank,
+    word: Word,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let Note { terms, made_at, .. } = note;
+    if terms.card(side).is_none()
+        || !terms.is_bank_payment()
+        || terms.account.slot() != order.id.slot()
+    {
+        return Err(Rejection::InvalidCommand);
+    }
+    let booking = Booking { request: present.transfer(), side, word: Some(word), made_at: None };
+    if let Some(mut body) = (!order.body.is_empty()).then(|| Body::of(order)) {
+        let payment = body.course.and_then(|course| course.payment(side));
+        let is_settled = payment.is_some_and(|payment| payment.fate() != Fate::Open);
+        let is_other = body.course.is_none() && body.terms != terms;
+        if order.ended_at.is_some() || body.recovery.booking.is_some() || is_settled || is_other {
+            return Err(Rejection::OrderExists);
+        }
+        if body.course.is_some() {
+            body.recovery.booking = Some(booking);
+            let step = body.step(order.due).with(Effect::AnswerLater);
+            return Ok(step.with(ToPayment::Continue.to(order.id)));
+        }
+    }
+    if word == Word::Declined && (side == Bank::Payers || terms.from.is_none()) {
+        return Err(Rejection::PaymentDeclined);
+    }
+    let first = match terms.counted.clone() {
+        Some((line, note)) if line.is_lender() => {
+            Effect::Send(line, Message::Recover { note, made_at }.encode())
+        }
+        Some((payment, _)) if terms.kind == Kind::Refund => {
+            ToPayment::LostRefund(terms.amount).to(payment)
+        }
+        Some(_) | None => ToPayment::Continue.to(order.id),
+    };
+    let booking = Some(Booking { made_at: Some(made_at), ..booking });
+    let recovery = Recovery { is_lost: true, booking, ..Recovery::default() };
+    // The other card's bank may not have had the note yet.
+    let body =
+        Body { recovery, receipt: note.receipt.map(Box::new), ..Body::new(terms, None, made_at) };
+    Ok(body.step(next_look(present.directory, present.now)).with(Effect::AnswerLater).with(first))
+}
+
+/// Handles a message, or its return.
+pub(super) fn receive(
+    order: &Order,
+    trigger: Trigger<'_>,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let mut body = Body::of(order);
+    let is_starting = body.recovery.booking.is_some() && body.course.is_none();
+    if let Trigger::Undelivered { to, why, .. } = trigger {
+        if let Some(booking) = body.recovery.booking.take_if(|_| to == order.id) {
+            return Ok(body.step(order.due).with(Effect::Answer(booking.request, Err(why))));
+        }
+        if !is_starting {
+            let is_expected = body.recovery.is_lost;
+            return is_expected.then(|| Step::unchanged(order)).ok_or(Rejection::InvalidCommand);
+        }
+        // Without its line, the money passes through the wallet. A refund whose payment has ended is there already.
+        if to.is_lender() {
+            let kind = if body.terms.from.is_some() { Kind::TopUp } else { Kind::Withdrawal };
+            body.terms = Terms { kind, payee: None, counted: None, ..body.terms };
+        }
+        return start(order, body, u64::MAX, present);
+    }
+    let Trigger::Received { from, message } = trigger else {
+        return Err(Rejection::InvalidCommand);
+    };
+    match ToPayment::read(message)? {
+        ToPayment::Continue if is_starting => start(order, body, u64::MAX, present),
+        ToPayment::RefundInWallet(minor) if is_starting => start(order, body, minor, present),
+        ToPayment::Continue => apply_word(order, body, present),
+        ToPayment::LostRefund(amount) => Ok(note_lost_refund(order, body, from, amount)),
+        ToPayment::RefundInWallet(_) => Err(Rejection::InvalidCommand),
+    }
+}
+
+/// Brings the payment to where it was when the bank was asked. The wallet pays at most `draw_max` of a payout.
+fn start(
+    order: &Order,
+    mut body: Body,
+    draw_max: u64,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let made_at =
+        body.recovery.booking.and_then(|it| it.made_at).ok_or(Rejection::InvalidCommand)?;
+    body.course = Some(first_course(&body.terms, made_at));
+    let told =
+        body.terms.customer().filter(|(maker, _)| !maker.is_lender()).map(|(customer, note)| {
+            let started =
+                Ended { note, has_moved: false, is_kept: false, lost: Some(Lost::Started) };
+            Effect::Tell(customer, encode(&started))
+        });
+    let is_from_wallet = body.terms.from.is_none() && body.terms.lender().is_none();
+    let effects =
+        if is_from_wallet { fund(order, &mut body, draw_max, present)? } else { Vec::new() };
+    Ok(body.step(present.now).with_all(effects).with(told).with(ToPayment::Continue.to(order.id)))
+}
+
+fn first_course(terms: &Terms, made_at: Time) -> Course {
+    if terms.lender().is_some() {
+        return credit::course(terms, made_at);
+    }
+    terms.funding_course(made_at).unwrap_or_else(|| {
+        let window_ms = terms.window_ms(Bank::Cards);
+        Course::new(Funding::Wallet, terms.amount, terms.fee, made_at, window_ms).0
+    })
+}
+
+/// What an order can take from a wallet now, in minor units.
+pub(super) fn drawable(wallet: Option<&Account>, order: &Order) -> u64 {
+    let can_pay = |it: &&Account| {
+        (it.tenant, it.currency) == (order.tenant, order.currency)
+            && !it.closed
+            && !it.freezes.stops_debit()
+    };
+    wallet.filter(can_pay).map_or(0, Account::available)
+}
+
+/// Takes a payout from the wallet. The clearing of a shortfall is created at once, so that only one payer can ever cover it.
+fn fund(
+    order: &Order,
+    body: &mut Body,
+    draw_max: u64,
+    present: Present<'_>,
+) -> Result<Vec<Effect>, Rejection> {
+    let (payer, whole) = (body.terms.account, body.terms.whole()?.minor());
+    // No closure knows of this payout, so a declined one returns to the wallet.
+    body.terms.payee = None;
+    let wallet = present.account(payer);
+    let drawn = drawable(wallet, order).min(whole).min(draw_max);
+    let draw = Amount::from_minor(drawn).ok().map(|amount| Draw { payer, amount });
+    let Ok(amount) = Amount::from_minor(whole.saturating_sub(drawn)) else {
+        return Ok(vec![Effect::Post(Movement::default().after_drawing(draw))]);
+    };
+    let awaits_refund = draw_max < whole;
+    body.recovery.shortfall = Some(Shortfall { amount, awaits_refund });
+    let owed = Clearing { debit: Some(AccountKind::Late), credit: None, amount };
+    let clearing = suspense::of_shortfall(&body.terms, amount).encode();
+    let mut effects = vec![
+        Effect::Post(Movement::clear([owed]).after_drawing(draw)),
+        Effect::MakeUnpaid(AccountKind::Repayment.into(), clearing),
+    ];
+    if wallet.is_some_and(|it| it.closed) && !awaits_refund {
+        effects.push(Effect::Send(
+            Wallet { tenant: order.tenant, account: payer }.closure(),
+            Vec::new(),
+        ));
+    }
+    Ok(effects)
+}
+
+/// The id of the clearing that [`fund`] creates.
+pub(super) fn successor(order: &Order) -> Option<Successor> {
+    let Body { terms, course, recovery, .. } = Body::of(order);
+    let clearing =
+        || Successor { id: clearing_id(order.id), payer: terms.account, purpose: Purpose::Payment };
+    (recovery.booking.is_some() && course.is_none()).then(clearing)
+}
+
+fn apply_word(order: &Order, mut body: Body, present: Present<'_>) -> Result<Step, Rejection> {
+    let is_funding = body.course.is_some_and(|course| course.state() == State::Funding);
+    let booking = body.recovery.booking.as_mut().ok_or(Rejection::InvalidCommand)?;
+    let side = booking.side;
+    if side == Bank::Cards && is_funding {
+        let step = hear_in(order, body, Bank::Payers, Word::Paid, present)?;
+        return Ok(step.with(ToPayment::Continue.to(order.id)));
+    }
+    let word = booking.word.take().ok_or(Rejection::InvalidCommand)?;
+    hear_in(order, body, side, word, present)
+}
+
+/// Answers the request that is booking the payment, if this step is the last.
+pub(super) fn answer(after: &mut Body, ends: bool) -> Option<Effect> {
+    let is_forwarding = after.course.is_some_and(|course| {
+        course.goal() == Goal::Payee && matches!(course.state(), State::UnderWay | State::Paying)
+    });
+    let is_done = |booking: &mut Booking| ends || (booking.word.is_none() && !is_forwarding);
+    let Booking { request, made_at, .. } = after.recovery.booking.take_if(is_done)?;
+    Some(Effect::Answer(request, made_at.map(drop).ok_or(Rejection::OrderExists)))
+}
+
+/// The step at a deadline, if a restore changes it.
+pub(super) fn on_deadline(order: &Order, body: &Body, present: Present<'_>) -> Option<Step> {
+    let Present { now, directory, .. } = present;
+    let Terms { from, to, payee, .. } = &body.terms;
+    let is_shut = || from.iter().chain(to).any(|card| directory.is_gate_shut(card.bank));
+    let must_wait = match body.recovery.booking {
+        Some(booking) => booking.word.is_some(),
+        None => is_shut() && body.terms.is_bank_payment(),
+    };
+    if must_wait {
+        return Some(Step::wait(next_look(directory, now)));
+    }
+    // A service order takes only the payment that it has asked for, and will ask the wallet. Its refunds still go to the card.
+    let is_for_service = || payee.and_then(OrderId::of_payee).is_some_and(is_service_order);
+    let is_kept = body.recovery.is_lost && order.balance == 0 && is_for_service();
+    let course = body.course.filter(|_| is_kept)?.paying()?.paid(true);
+    Some(Body { course: Some(course), ..body.clone() }.step(now.plus_ms(1)))
+}
+
+/// The step of a lost payout that its bank has declined after all, if suspense still covers a part of it.
+pub(super) fn return_shortfall(order: &Order, body: &Body, present: Present<'_>) -> Option<Step> {
+    let Shortfall { amount, .. } = body.recovery.shortfall?;
+    let case = present.open_order(clearing_id(order.id))?;
+    suspense::uncollected(case)?;
+    let receiver = body.terms.account;
+    let rest = Amount::from_minor(order.balance.saturating_sub(amount.minor())).ok();
+    let refund = Movement::refund(rest.map(|amount| Payout { receiver, amount }));
+    let (passes, told) = suspense::pay_through(case.id, receiver, amount);
+    Some(not_paid(body.clone(), present.now).post(refund.after_clearing([passes])).with(told))
+}
+
+/// Counts a refund that has reached the card as handled, and tells it how much of it the wallet has.
+fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amount) -> Step {
+    body.recovery.keeps_money = true;
+    let has_payee = body.course.is_some_and(|it| matches!(it.state(), State::Done | State::Paying));
+    let in_wallet = if has_payee { body.refunds.handle(amount.minor()) } else { amount.minor() };
+    if let Ok(rest) = Amount::from_minor(amount.minor().saturating_sub(in_wallet))
+        && body.recovery.claims.len() < CLAIMS_MAX
+    {
+        body.recovery.claims.push((clearing_id(refund), rest));
+    }
+    body.step(order.due).with(ToPayment::RefundInWallet(in_wallet).to(refund))
+}
+
+/// The step of a payment whose lost refunds are in suspense. What the merchant repeats clears them, and does not go to the card.
+pub(super) fn pay_claim(body: &Body, arrived: u64, now: Time) -> Option<Step> {
+    let claims = &body.recovery.claims;
+    let Some(place) = claims.iter().position(|(_, amount)| amount.minor() <= arrived) else {
+        return (!claims.is_empty() && now < body.until).then(|| body.step(body.until));
+    };
+    let mut body = body.clone();
+    let (case, amount) = body.recovery.claims.remove(place);
+    body.refunds.handle(amount.minor());
+    let (payer, payee) = (body.terms.account, case.payee());
+    let spending =
+        Spending { payer, payee, amount, agreed_at: None, is_collection: false, note: Vec::new() };
+    Some(body.step(now.plus_ms(1)).with(Effect::Spend(spending)))
+}

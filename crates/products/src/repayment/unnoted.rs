@@ -1,0 +1,222 @@
+//! Books a lost bank payment that has no note, because a release before [`ledger::Feature::CardRecovery`] made it, or the adapter
+//! kept none. Its reference gives the wallet's slot, and the adapter may give the card.
+//!
+//! A debit goes to the only wallet of that slot that has the card, and otherwise to suspense. A payout always goes to suspense,
+//! because it may have been a refund or a loan.
+//!
+//! Its key is unknown, so its retry cannot be told from a new payment. A second order, the *doubt*, therefore refuses every payment
+//! that looks like it. It also holds a payout's amount out of the wallet, until the operator has cleared the case.
+
+use std::ops::RangeInclusive;
+
+use bincode::{Decode, Encode};
+use ledger::{
+    Account, AccountId, AccountKind, Amount, Currency, Draw, Movement, Order, OrderId, Payout,
+    Present, Rejection, Slot, Step, TenantId, Time,
+};
+
+use super::course::Bank;
+use super::order::{BankCard, Body, DAY_MS, Terms, unrequested};
+use super::recovery::{Recovery, drawable};
+use super::suspense;
+use crate::bank::Word;
+use crate::event::repayment::Kind;
+
+/// How long a request may be the retry of a lost one.
+pub const DOUBT_MS: u64 = 90 * DAY_MS;
+
+/// How long a schedule may repeat a lost payment: less than a month, so that its next payment of that amount is made.
+const SCHEDULE_DOUBT_MS: u64 = 25 * DAY_MS;
+
+/// The upper bits of a doubt's group. The others have the bank, the slot and the side.
+const GROUPS: u128 = 0xd0b7 << 112;
+
+/// What the bank says of a payment without a note.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Unnoted {
+    pub bank: u16,
+    pub side: Bank,
+    pub reference: String,
+    /// `None` if the payment comes from a daily file.
+    pub token: Option<String>,
+    pub amount: Amount,
+    pub currency: Currency,
+    pub word: Word,
+}
+
+impl Unnoted {
+    fn holder<'a>(&self, order: OrderId, present: Present<'a>) -> Option<&'a Account> {
+        let holder = present.card_holder(order.slot(), self.bank, self.token.as_deref()?)?;
+        (holder.currency == self.currency && !holder.closed).then_some(holder)
+    }
+
+    /// The wallet whose money the doubt holds. The doubt belongs to its tenant.
+    pub(super) fn payer<'a>(&self, order: OrderId, present: Present<'a>) -> Option<&'a Account> {
+        (self.side == Bank::Cards).then(|| self.holder(order, present)).flatten()
+    }
+
+    fn terms(&self, card: String, account: Option<&Account>, slot: Slot) -> Terms {
+        let card = Some(BankCard { bank: self.bank, card, window_ms: 1 });
+        let (from, to) = if self.side == Bank::Payers { (card, None) } else { (None, card) };
+        let account = account.map_or_else(|| AccountId::in_slot(0, slot), |it| it.id);
+        Terms {
+            kind: Kind::Unasked,
+            account,
+            amount: self.amount,
+            fee: 0,
+            from,
+            to,
+            payee: None,
+            counted: None,
+        }
+    }
+}
+
+/// Books the payment under the id of its reference, as reconciliation books an unknown one.
+///
+/// # Errors
+/// [`Rejection::OrderExists`] if the cluster has it. [`Rejection::OrderNotPayable`] if the other side of the same payment has taken
+/// the id. [`Rejection::BankMayStillPay`] or [`Rejection::PaymentDeclined`] if it is lost, and not paid.
+pub(super) fn book(order: &Order, lost: &Unnoted, present: Present<'_>) -> Result<Step, Rejection> {
+    if !order.body.is_empty() {
+        let terms = Body::of(order).terms;
+        let is_other_side = terms.kind == Kind::Unasked && terms.card(lost.side).is_none();
+        return Err(if is_other_side {
+            Rejection::OrderNotPayable
+        } else {
+            Rejection::OrderExists
+        });
+    }
+    match lost.word {
+        Word::Paid => {}
+        Word::Processing => return Err(Rejection::BankMayStillPay { until: present.now }),
+        Word::Declined | Word::NotFound | Word::NotInFile => {
+            return Err(Rejection::PaymentDeclined);
+        }
+    }
+    let holder = lost.holder(order.id, present);
+    let payee = holder.filter(|_| lost.side == Bank::Payers).map(|it| it.id);
+    let terms = Terms { payee, ..lost.terms(lost.reference.clone(), holder, order.id.slot()) };
+    // The order is the operator's, and the wallet may be any tenant's. Time zero predates every isolation rule.
+    let movement = unrequested(&terms).agreed_at(Time(0));
+    let body = Body {
+        recovery: Recovery::of_unnoted(false, holder),
+        ..Body::new(terms, None, present.now)
+    };
+    Ok(body.step(None).post(movement).end())
+}
+
+/// Creates the doubt of a payment that is booked, or that the bank may still make.
+pub(super) fn doubt(
+    order: &Order,
+    lost: &Unnoted,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    if !order.body.is_empty() {
+        return Err(Rejection::OrderExists);
+    }
+    let payer = lost.payer(order.id, present);
+    let held = Amount::from_minor(drawable(payer, order).min(lost.amount.minor())).ok();
+    let draw = payer.zip(held).map(|(payer, amount)| Draw { payer: payer.id, amount });
+    let terms = lost.terms(lost.token.clone().unwrap_or_default(), payer, order.id.slot());
+    let until = present.now.plus_ms(DOUBT_MS);
+    let body =
+        Body { recovery: Recovery::of_unnoted(true, payer), ..Body::new(terms, None, until) };
+    Ok(body.step(until).post(Movement::default().after_drawing(draw)))
+}
+
+/// Hears whose payment it was. What the doubt holds pays the case if it is that wallet's and is enough, and goes back otherwise.
+pub(super) fn assign(
+    order: &Order,
+    account: AccountId,
+    case: OrderId,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let mut body = Body::of(order);
+    if !body.recovery.is_doubt || order.ended_at.is_some() {
+        return Err(Rejection::OrderNotFound);
+    }
+    let (holder, back) = (body.terms.account, release(order, &body));
+    body.terms.account = account;
+    let owed = present.open_order(case).and_then(suspense::uncollected);
+    let Some(amount) = owed.filter(|it| holder == account && it.minor() == order.balance) else {
+        return Ok(body.step(order.due).post(back));
+    };
+    let (passes, told) = suspense::pay_through(case, account, amount);
+    Ok(body.step(order.due).post(Movement::clear([passes])).with(told))
+}
+
+/// Returns what a doubt holds.
+pub(super) fn release(order: &Order, body: &Body) -> Movement {
+    let held = Amount::from_minor(order.balance).ok();
+    Movement::refund(held.map(|amount| Payout { receiver: body.terms.account, amount }))
+}
+
+/// The tenant of a new doubt.
+pub(super) fn tenant_of(lost: &Unnoted, order: OrderId, present: Present<'_>) -> Option<TenantId> {
+    lost.payer(order, present).map(|payer| payer.tenant)
+}
+
+fn group_of(bank: u16, slot: Slot, side: Bank) -> u128 {
+    GROUPS
+        | u128::from(bank) << 32
+        | u128::from(slot.number()) << 1
+        | u128::from(side == Bank::Payers)
+}
+
+/// The [group](ledger::Links::group) of an order, if it is a doubt.
+pub(super) fn group(order: OrderId, Body { terms, recovery, .. }: &Body) -> Option<u128> {
+    let side = if terms.from.is_some() { Bank::Payers } else { Bank::Cards };
+    terms
+        .card(side)
+        .filter(|_| recovery.is_doubt)
+        .map(|card| group_of(card.bank, order.slot(), side))
+}
+
+/// A new bank payment, which may be the repeat of a lost one.
+#[derive(Clone, Debug)]
+pub(crate) struct Repeat<'a> {
+    pub(crate) account: AccountId,
+    pub(crate) card: &'a BankCard,
+    pub(crate) side: Bank,
+    /// What the lost payment would have been. A fee or interest may have changed since.
+    pub(crate) amounts: RangeInclusive<u64>,
+    pub(crate) is_scheduled: bool,
+}
+
+/// # Errors
+/// [`Rejection::PossibleRepeat`] if a doubt stands for such a payment.
+pub(crate) fn check_repeat(new: &Repeat<'_>, present: Present<'_>) -> Result<(), Rejection> {
+    if present.directory.card_gate(new.card.bank).is_none() {
+        return Ok(());
+    }
+    let doubts = present.group(group_of(new.card.bank, new.account.slot(), new.side));
+    let doubts =
+        doubts.filter(|order| order.id.kind() == Some(AccountKind::Repayment)).map(Body::of);
+    let is_alike = |doubt: &Body| {
+        let is_same_card = match doubt.terms.card(new.side).map_or("", |it| &it.card) {
+            "" => doubt.recovered_for().is_none_or(|account| account == new.account),
+            token => token == new.card.card,
+        };
+        doubt.recovery.is_doubt && is_same_card && new.amounts.contains(&doubt.terms.amount.minor())
+    };
+    let shorter = if new.is_scheduled { DOUBT_MS - SCHEDULE_DOUBT_MS } else { 0 };
+    match doubts.filter(is_alike).map(|doubt| doubt.until.minus_ms(shorter)).max() {
+        Some(until) if present.now < until => Err(Rejection::PossibleRepeat { until }),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// [`check_repeat`] for each card of a payment that is being created.
+pub(super) fn check_terms(terms: &Terms, present: Present<'_>) -> Result<(), Rejection> {
+    let (account, amount, whole) = (terms.account, terms.amount.minor(), terms.whole()?.minor());
+    let is_scheduled = terms.kind == Kind::Repayment && present.receipt().is_none();
+    // One card that repays another pays a fee of a fraction of a percent, which depends on the month's quota.
+    let most = if terms.to.is_some() { whole.saturating_add(amount.div_ceil(100)) } else { whole };
+    for (side, amounts) in [(Bank::Payers, amount..=most), (Bank::Cards, amount..=amount)] {
+        if let Some(card) = terms.card(side) {
+            check_repeat(&Repeat { account, card, side, amounts, is_scheduled }, present)?;
+        }
+    }
+    Ok(())
+}
