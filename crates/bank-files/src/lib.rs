@@ -6,7 +6,7 @@
 //!
 //! Invariants:
 //! - All files of a run are checked before any money moves.
-//! - A movement at the bank is booked at most once. What is in doubt is listed until it is settled, and is not booked.
+//! - A movement at the bank is booked at most once, and only on proof or a person's word. All else is listed.
 //! - A payout is in one payment order, and its money is held before that order is written.
 //! - A payout is returned at most once, and only after its payer has paid it.
 //! - No bookmark holds a name, an account number or a wire's text. Those are on holds and transfers, which erasure reaches.
@@ -33,5 +33,5 @@ pub use formats::{BankFile, Content};
 pub use mirror::Mirror;
 pub use payouts::{Filing, PayoutReport, pay_out, read_payouts};
 pub use profile::Profile;
-pub use reconcile::{Answer, Report, reconcile, settle};
+pub use reconcile::{Acceptance, Answer, Kind, Report, reconcile, settle};
 pub use statement::{Entry, Statement};

@@ -7,9 +7,9 @@ use client::AccountId;
 use serde::Deserialize;
 use spreadsheet::fold;
 
-use crate::statement::{Entry, Statement};
-use crate::text::{squeeze, tidy};
-use crate::wording::Presence;
+use crate::payouts::Address;
+use crate::statement::Statement;
+use crate::text::squeeze;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -24,6 +24,10 @@ pub struct Profile {
     pub(crate) holder: String,
     #[serde(default)]
     pub(crate) bic: String,
+    pub(crate) address: Option<Address>,
+    /// The bank's own transaction codes that mean a single, ordinary transfer.
+    #[serde(default)]
+    pub(crate) transfer_codes: Vec<String>,
     #[serde(default)]
     pub(crate) payout_format: PayoutFormat,
     #[serde(default)]
@@ -44,14 +48,15 @@ pub(crate) enum PayoutFormat {
 pub(crate) struct Rule {
     pub(crate) account: String,
     #[serde(default)]
-    direction: Direction,
-    text: Option<String>,
-    counterparty: Option<String>,
+    pub(crate) direction: Direction,
+    pub(crate) text: Option<String>,
+    pub(crate) counterparty: Option<String>,
+    pub(crate) virtual_account: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Direction {
+pub(crate) enum Direction {
     #[default]
     In,
     Out,
@@ -69,11 +74,21 @@ impl Profile {
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut profile: Self = toml::from_str(text).map_err(|why| why.to_string())?;
         for (rule, number) in profile.rules.iter_mut().zip(1..) {
-            rule.text = rule.text.as_deref().map(|text| fold(&tidy(text)));
-            rule.counterparty = rule.counterparty.as_deref().map(squeeze);
-            if rule.text.iter().chain(&rule.counterparty).any(String::is_empty) {
+            let conditions = [&mut rule.text, &mut rule.counterparty, &mut rule.virtual_account];
+            for it in conditions.into_iter().flatten() {
+                *it = squeeze(&fold(it));
+                if it.is_empty() {
+                    return Err(format!(
+                        "rule {number} has a condition without a letter or digit; fill it in or remove it"
+                    ));
+                }
+            }
+            let has_more = rule.text.is_some()
+                || rule.counterparty.is_some()
+                || rule.direction == Direction::Out;
+            if rule.virtual_account.is_some() && has_more {
                 return Err(format!(
-                    "rule {number} has an empty condition; fill it in or remove it"
+                    "rule {number} has a virtual_account, so it takes no other condition"
                 ));
             }
         }
@@ -88,33 +103,5 @@ impl Profile {
         // MT940 may append the currency to the number.
         let bare = |it: &str| squeeze(it).trim_end_matches(statement.currency.code()).to_owned();
         self.numbers().any(|it| bare(it) == bare(&statement.account))
-    }
-
-    /// The rules with a condition that an entry meets or may meet.
-    pub(crate) fn rules_for(&self, entry: &Entry) -> Vec<(&Rule, Presence)> {
-        let readings = entry.wording.readings();
-        let party = |account: &String| match entry.party_account.as_str() {
-            // MT940 without subfields has the account in its text.
-            "" => readings.find(&account.to_lowercase()) != Presence::Absent,
-            own => own == account,
-        };
-        let rules = self.rules_in(entry.amount).filter(|rule| !rule.is_fallback());
-        let rules = rules.filter(|rule| rule.counterparty.as_ref().is_none_or(party));
-        let found = rules.map(|rule| {
-            (rule, rule.text.as_ref().map_or(Presence::Certain, |it| readings.find(it)))
-        });
-        found.filter(|(_, presence)| *presence != Presence::Absent).collect()
-    }
-
-    /// The rules for the direction of an amount.
-    pub(crate) fn rules_in(&self, amount: i128) -> impl Iterator<Item = &Rule> {
-        let direction = if amount > 0 { Direction::In } else { Direction::Out };
-        self.rules.iter().filter(move |rule| rule.direction == direction)
-    }
-}
-
-impl Rule {
-    pub(crate) const fn is_fallback(&self) -> bool {
-        self.text.is_none() && self.counterparty.is_none()
     }
 }

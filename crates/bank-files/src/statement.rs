@@ -62,12 +62,20 @@ pub struct Entry {
     pub other_references: Vec<String>,
     pub party: String,
     pub party_account: String,
+    /// The account that the sender addressed, which may be a virtual one.
+    pub own_account: String,
     pub text: String,
     /// What rules may read: the text and the references, without the bank's own numbers.
     pub wording: Wording,
+    /// The account's holder wrote the text, and it comes back unchanged.
+    pub is_verbatim: bool,
+    /// A transaction code that the reader does not know.
+    pub unknown_code: Option<String>,
+    /// What the file says about it that contradicts the rest.
+    pub contradiction: Option<&'static str>,
     pub nature: Nature,
     pub is_return: bool,
-    /// The bank's charges, if it has itemised them in a debit. They are part of the amount, and negative too.
+    /// The bank's charges, if it has itemised them. They are negative, and part of the amount.
     pub charges: i128,
     /// The payments of a batch booking, as far as the file lists them.
     pub parts: Vec<Entry>,
@@ -87,6 +95,14 @@ pub enum Nature {
 }
 
 impl Entry {
+    /// The charges that a bank has itemised in another entry.
+    pub(crate) fn of_charges(amount: i128) -> Self {
+        let mut entry =
+            Self { amount, text: "Charges".to_owned(), nature: Nature::Charge, ..Self::default() };
+        entry.wording.add([entry.text.as_str()]);
+        entry
+    }
+
     pub fn date(&self) -> Day {
         self.booking_date.unwrap_or(self.value_date)
     }

@@ -4,6 +4,9 @@ use sha2::{Digest, Sha256};
 
 /// Only the letters and digits, in upper case: what survives a bank's line wrapping and character set.
 pub(crate) fn squeeze(text: &str) -> String {
+    if text.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        return text.to_ascii_uppercase();
+    }
     text.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 

@@ -1,95 +1,97 @@
-//! The sender's words, as they were before the bank wrapped them.
+//! The sender's words, in a form that survives a bank's wrapping and padding.
 //!
-//! Where a line ends, the file does not say whether the bank cut a word or dropped a space. Such a place is kept as a
-//! *seam*, and the text is read both ways. So `C-10`, a seam and `42` is never taken for the customer `C-10`.
+//! A file does not say whether a line ends inside a word, or whether a text was cut off. So any run of words may be one
+//! word, and any word may be the start of a longer one, unless a single space and more text follow it.
 
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use client::WireReference;
 use spreadsheet::fold;
 
-use crate::text::tidy;
+/// Follows a word that is surely complete.
+const GAP: char = ' ';
+/// Follows a word at which the bank may have cut the text.
+const END: char = '/';
+/// Bounds the work for a short word that begins many others.
+const LONGER_MAX: usize = 100;
 
-const SEAM: &str = "\n";
-/// Keeps a phrase from matching across two fields.
-const NEXT_FIELD: &str = " | ";
-
+/// The letters and digits in upper case, with a `GAP` or an `END` after each word.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wording(String);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Presence {
-    Absent,
-    /// The words are there, but may be a piece of a longer word.
-    Possible,
-    Certain,
-}
-
 impl Wording {
-    /// Adds a field, by its lines.
     pub(crate) fn add<'a>(&mut self, lines: impl IntoIterator<Item = &'a str>) {
-        let mut before = None::<&str>;
-        for line in lines.into_iter().filter(|it| !it.trim().is_empty()) {
-            self.0.push_str(match before {
-                None if self.0.is_empty() => "",
-                None => NEXT_FIELD,
-                Some(before) if may_cut_word(before, line) => SEAM,
-                Some(_) => " ",
-            });
-            self.0.push_str(&tidy(line));
-            before = Some(line);
+        for line in lines.into_iter().filter(|it| !it.is_empty()) {
+            let folded = (!line.is_ascii()).then(|| fold(line));
+            for c in folded.as_deref().unwrap_or(line).chars() {
+                match c {
+                    '0'..='9' | 'A'..='Z' | 'a'..='z' => self.0.push(c.to_ascii_uppercase()),
+                    ' ' if self.is_in_word() => self.0.push(GAP),
+                    _ if c.is_lowercase() => self.0.extend(c.to_uppercase()),
+                    // Chinese has no spaces between its words, and no case.
+                    _ if c.is_alphanumeric() => {
+                        self.0.extend(self.is_in_word().then_some(GAP).into_iter().chain([c, GAP]));
+                    }
+                    _ => self.end(),
+                }
+            }
+            self.end();
         }
     }
 
-    /// Says that the last field was cut off, so its last word may have gone on.
-    pub(crate) fn cut_off(&mut self) {
-        self.0.extend([SEAM, "0"]);
+    fn is_in_word(&self) -> bool {
+        !matches!(self.0.as_bytes(), [] | [.., b' ' | b'/'])
     }
 
-    pub(crate) fn readings(&self) -> Readings {
-        let read = |seam| fold(&self.0.replace(SEAM, seam));
-        Readings { joined: read(""), spaced: self.0.contains(SEAM).then(|| read(" ")) }
-    }
-}
-
-fn may_cut_word(line: &str, next: &str) -> bool {
-    // The widths of SWIFT's lines with and without their tag, of German and Dutch subfields, and of ISO 20022's text.
-    let is_full = matches!(line.chars().count(), 27 | 31..=35 | 60..=65 | 70 | 140);
-    let cuts_number = line.ends_with(|c: char| c.is_ascii_digit() || c == '-')
-        && next.starts_with(|c: char| c.is_ascii_digit());
-    (is_full || cuts_number)
-        && !line.ends_with(char::is_whitespace)
-        && !next.starts_with(char::is_whitespace)
-}
-
-/// The text in lower case, with its seams closed and, if it has any, open.
-pub(crate) struct Readings {
-    joined: String,
-    spaced: Option<String>,
-}
-
-impl Readings {
-    /// `words` must be folded.
-    pub(crate) fn find(&self, words: &str) -> Presence {
-        if has_words(&self.joined, words) {
-            Presence::Certain
-        } else if self.spaced.as_ref().is_some_and(|text| has_words(text, words)) {
-            Presence::Possible
-        } else {
-            Presence::Absent
+    fn end(&mut self) {
+        if !self.is_in_word() && self.0.pop().is_none() {
+            return;
         }
+        self.0.push(END);
     }
 
-    /// The runs of letters and digits in either reading.
-    pub(crate) fn words(&self) -> impl Iterator<Item = &str> {
-        let both = self.spaced.iter().chain([&self.joined]);
-        both.flat_map(|text| text.split(|c: char| !c.is_alphanumeric()))
+    /// Each word, and whether the text may have been cut off after it.
+    fn words(&self) -> Vec<(&str, bool)> {
+        let words = self.0.split_inclusive([GAP, END]).map(|it| it.split_at(it.len() - 1));
+        words.map(|(word, mark)| (word, mark.starts_with(END))).collect()
     }
-}
 
-/// Whole words only, so that the customer `C-10` does not get the money of `C-104`.
-fn has_words(text: &str, words: &str) -> bool {
-    // Chinese has no spaces between its words, and no case.
-    let is_inner = |c: char| c.is_ascii_digit() || c.is_lowercase();
-    text.match_indices(words).any(|(at, _)| {
-        !text.split_at(at).0.ends_with(is_inner)
-            && !text.split_at(at + words.len()).1.starts_with(is_inner)
-    })
+    /// The values of the keys that stand there as whole words, and of the longer keys whose start such a word may be.
+    pub(crate) fn find<'k, T>(&self, keys: &'k BTreeMap<String, T>) -> [Vec<&'k T>; 2] {
+        let (mut whole, mut longer) = (Vec::new(), Vec::new());
+        let words = if keys.is_empty() { Vec::new() } else { self.words() };
+        for start in 0..words.len() {
+            let (mut piece, mut is_found) = (String::new(), false);
+            for &(word, may_be_cut) in words.iter().skip(start) {
+                piece.push_str(word);
+                let from = keys.range::<str, _>((Bound::Included(&*piece), Bound::Unbounded));
+                let mut begun = from.take_while(|(key, _)| key.starts_with(&piece)).peekable();
+                if begun.peek().is_none() {
+                    break;
+                }
+                if let Some((_, value)) = begun.next_if(|(key, _)| **key == piece) {
+                    whole.push(value);
+                    is_found = true;
+                }
+                if is_found && may_be_cut {
+                    longer.extend(begun.take(LONGER_MAX).map(|(_, value)| value));
+                }
+            }
+        }
+        [whole, longer]
+    }
+
+    /// The customers' references that are whole and valid, however the bank has broken them up.
+    pub(crate) fn references(&self) -> Vec<WireReference> {
+        let text = self.0.replace([GAP, END], "");
+        let starts = text.match_indices("RF").map(|(at, _)| at);
+        starts
+            .filter_map(|at| WireReference::parse(text.get(at..at + WireReference::CHARS)?))
+            .collect()
+    }
+
+    pub(crate) fn words_with<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+        self.0.split([GAP, END]).filter(move |it| it.starts_with(prefix))
+    }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use app::exit::Failure;
-use client::{AccountId, HoldState};
+use client::{AccountId, HoldState, Time};
 
 use crate::day::Day;
 
@@ -21,6 +21,9 @@ pub trait Cluster {
 
     /// The mirror's balance before a day, and its postings from that day on, oldest first.
     async fn postings(&self, from: Day) -> Result<(i128, Vec<Posting>), Failure>;
+
+    /// The accounts in the mirror's currency that were opened in this millisecond, and have a wire reference.
+    async fn accounts_opened_at(&self, time: Time) -> Result<Vec<AccountId>, Failure>;
 
     /// Fails unless money can move between this account and the mirror.
     async fn check_account(&self, id: AccountId) -> Result<(), Failure>;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use app::exit::{self, Failure};
 use client::{
-    AccountId, Client, Currency, Error, Freshness, HoldId, JournalKind, Money, Operation, Posted,
-    Request, Side, Subject, ValuePosting,
+    AccountId, Client, Currency, Error, Freshness, HoldId, JournalKind, ListFilter, ListQuery,
+    Money, Operation, Posted, Request, Side, Subject, Time, ValuePosting,
 };
 use futures::{StreamExt, TryStreamExt};
 
@@ -67,6 +67,18 @@ impl Cluster for Sdk {
         postings.reverse();
         let before = self.client.day_balances(self.mirror, from.plus(-1).into()).await?.value;
         Ok((-i128::from(before), postings))
+    }
+
+    async fn accounts_opened_at(&self, time: Time) -> Result<Vec<AccountId>, Failure> {
+        let mut query = ListQuery::default().since(time).until(time.plus_ms(1)).limit(1_000);
+        let mut ids = Vec::new();
+        loop {
+            let page = self.client.list_accounts(&ListFilter::accounts(), &query).await?;
+            let own = page.items.iter().filter(|it| it.currency == self.currency);
+            ids.extend(own.filter(|it| it.wire_reference().is_some()).map(|it| it.id));
+            let Some(cursor) = page.next_cursor else { return Ok(ids) };
+            query = query.cursor(cursor);
+        }
     }
 
     async fn check_account(&self, id: AccountId) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 use client::Currency;
 use spreadsheet::shown;
 
+use super::codes;
 use super::fields::{self, Fault, reference};
 use super::xml::Element;
 use crate::day::Day;
@@ -13,8 +14,7 @@ use crate::wording::Wording;
 const ACCOUNT: &[&str] = &["Id/IBAN", "Id/Othr/Id"];
 const TEXTS: &[&str] =
     &["RmtInf/Ustrd", "RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Strd/AddtlRmtInf", "AddtlTxInf"];
-/// The subfamilies of bank transaction codes that undo a transfer, a direct debit, a cheque or a card payment.
-const RETURNS: &[&str] = &["RRTN", "RPCR", "ARET", "AREV", "UPDD", "PRDD", "RCDD", "UPCQ", "UPCT"];
+const DOCUMENT: &str = "RmtInf/Strd/RfrdDocInf/Nb";
 /// Each payment of a batch repeats what the batch says. The schemas allow 500 characters of text.
 const SHARED_BYTES_MAX: usize = 2_000;
 const SHARED_REFERENCES_MAX: usize = 8;
@@ -119,7 +119,52 @@ fn check_summary(report: Element<'_>, statement: &Statement) -> Result<(), Fault
 fn entry(element: Element<'_>, currency: Currency) -> Result<Entry, Fault> {
     let details = element.all("NtryDtls/TxDtls");
     let counts = element.all("NtryDtls/Btch/NbOfTxs").into_iter();
-    let count = counts.filter_map(|it| it.content().parse().ok()).fold(0, usize::saturating_add);
+    let count =
+        counts.map(|it| it.content().parse().unwrap_or(usize::MAX)).fold(0, usize::saturating_add);
+    let mut whole = whole(element, &details, currency)?;
+    // A bank may announce a batch without saying how many payments it has.
+    let is_sum = count > 1
+        || whole.nature == Nature::Batch
+        || count == 0
+            && whole.amount > 0
+            && element.find("NtryDtls/Btch").or_else(|| element.find("AddtlInfInd")).is_some();
+    if whole.nature == Nature::Batch {
+        whole.nature = Nature::Unspecified;
+    }
+    if let ([only], 0 | 1) = (&details[..], count) {
+        let own = own_amount(*only, currency).filter(|it| *it != 0);
+        let is_other_way =
+            only.find("CdtDbtInd").map(sign).transpose()? == Some(-whole.amount.signum());
+        if is_other_way || own.is_some_and(|own| !has_amount(&whole, own)) {
+            whole.contradiction = Some("its amount differs from that of its payment");
+        }
+        if own.map_or(count == 1 || !is_sum, |own| {
+            own > whole.amount.abs() || has_amount(&whole, own)
+        }) {
+            return Ok(with_details(whole, *only));
+        }
+    }
+    let mut parts = parts(&whole, &details, currency)?;
+    let rest = whole.amount - parts.iter().map(|part| part.amount).sum::<i128>();
+    if rest != 0 && rest != whole.charges || count != 0 && count != details.len() {
+        let why = "the payments of its batch do not add up to their count or amount";
+        parts.iter_mut().for_each(|it| it.contradiction = Some(why));
+        parts.retain(|_| rest.signum() != -whole.amount.signum());
+    } else if rest != 0 && !parts.is_empty() {
+        let Entry { line, booking_date, value_date, .. } = whole;
+        parts.push(Entry { line, booking_date, value_date, ..Entry::of_charges(rest) });
+    }
+    let nature = if is_sum || !details.is_empty() { Nature::Batch } else { whole.nature };
+    Ok(Entry { nature, parts, ..whole })
+}
+
+/// The entry without its details.
+fn whole(
+    element: Element<'_>,
+    details: &[Element<'_>],
+    currency: Currency,
+) -> Result<Entry, Fault> {
+    let own = Some(charges(element, currency)).filter(|it| *it != 0);
     let mut whole = Entry {
         line: element.line(),
         booking_date: element.find("BookgDt").map(date).transpose()?,
@@ -128,122 +173,81 @@ fn entry(element: Element<'_>, currency: Currency) -> Result<Entry, Fault> {
         bank_reference: reference(&element.text(&["AcctSvcrRef"])),
         other_references: references(element, &["NtryDtls/Btch/PmtInfId", "NtryDtls/Btch/MsgId"]),
         text: clip(&element.text(&["AddtlNtryInf"]), SHARED_BYTES_MAX).to_owned(),
-        nature: nature(element),
-        is_return: is_return(element),
+        charges: own.unwrap_or_else(|| details.iter().map(|it| charges(*it, currency)).sum()),
         ..Entry::default()
     };
+    read_codes(&mut whole, element);
     whole.other_references.truncate(SHARED_REFERENCES_MAX);
-    for it in whole.other_references.iter().chain([&whole.text]) {
-        whole.wording.add([it.as_str()]);
-    }
+    whole.wording.add(whole.other_references.iter().map(String::as_str));
+    whole.wording.add(element.find("AddtlNtryInf").map(Element::raw).as_deref());
     whole.other_references.extend(element.find("NtryRef").map(|it| reference(&it.content())));
-    let charges = charges(element, currency);
-    if let [only] = details[..]
-        && (count == 1 || count == 0 && is_all_of(&whole, element, only, currency))
-    {
-        let single = with_details(whole, only, currency, true);
-        let charges =
-            if single.charges == 0 && single.amount < 0 { charges } else { single.charges };
-        return Ok(Entry { charges, ..single });
+    let totals = element.all("NtryDtls/Btch/TtlAmt").into_iter();
+    let total = totals.filter_map(|it| amount(it, currency).ok()).sum();
+    if total != 0 && !has_amount(&whole, total) {
+        whole.contradiction = Some("its amount differs from the total of its batch");
     }
-    let parts = parts(&whole, &details, currency)?;
-    let sum: i128 = parts.iter().map(|part| part.amount).sum();
-    let is_batch = count > 1 || !details.is_empty();
-    let mut batch =
-        Entry { nature: if is_batch { Nature::Batch } else { whole.nature }, parts, ..whole };
-    let rest = batch.amount - sum;
-    if batch.parts.is_empty() {
-        batch.charges = if batch.amount < 0 { charges } else { 0 };
-    } else if rest != 0 && count <= details.len() && has_charges(element) {
-        let mut part = Entry {
-            line: batch.line,
-            booking_date: batch.booking_date,
-            value_date: batch.value_date,
-            amount: rest,
-            text: "Charges".to_owned(),
-            nature: Nature::Charge,
-            ..Entry::default()
-        };
-        part.wording.add([part.text.as_str()]);
-        batch.parts.push(part);
-    } else if rest != 0 && (rest.signum() != batch.amount.signum() || count == details.len()) {
-        let [entry, sum] = [batch.amount, sum].map(|minor| currency.display(minor));
-        return Err(element.fault(format!("the entry is {entry}, but its details add up to {sum}")));
-    }
-    Ok(batch)
+    Ok(whole)
 }
 
-/// Whether an entry's only detail is the whole of it, and not one payment of a batch.
-fn is_all_of(whole: &Entry, element: Element<'_>, detail: Element<'_>, currency: Currency) -> bool {
-    let own = own_amount(detail, currency).and_then(|it| amount(it, currency).ok());
-    own.is_none_or(|own| own == 0 || own >= whole.amount.abs())
-        || whole.amount < 0 && has_charges(element)
+/// With or without its charges.
+const fn has_amount(entry: &Entry, unsigned: i128) -> bool {
+    unsigned == entry.amount.abs() || unsigned == (entry.amount - entry.charges).abs()
 }
 
-fn own_amount(detail: Element<'_>, currency: Currency) -> Option<Element<'_>> {
-    let mut amounts = ["Amt", "AmtDtls/TxAmt/Amt"].into_iter().filter_map(|path| detail.find(path));
-    amounts.find(|it| it.attribute("Ccy") == currency.code())
+fn own_amount(detail: Element<'_>, currency: Currency) -> Option<i128> {
+    let amounts = ["Amt", "AmtDtls/TxAmt/Amt"].into_iter().filter_map(|path| detail.find(path));
+    amounts.map(|it| amount(it, currency)).find_map(Result::ok)
 }
 
 /// Empty unless each detail has an amount in the account's currency.
 fn parts(whole: &Entry, details: &[Element<'_>], currency: Currency) -> Result<Vec<Entry>, Fault> {
-    // Beside the payments' own texts, the batch's may quote one of them.
-    let shares_text = details.iter().all(|it| it.text(TEXTS).is_empty());
+    // The batch's text may quote one of its payments, so it speaks for none.
+    let shared =
+        Entry { bank_reference: String::new(), wording: Wording::default(), ..whole.clone() };
     let mut parts = Vec::new();
     for &detail in details {
         let Some(own) = own_amount(detail, currency) else { return Ok(Vec::new()) };
         let sign = detail.find("CdtDbtInd").map_or(Ok(whole.amount.signum()), sign)?;
-        let (line, amount) = (detail.line(), sign * amount(own, currency)?);
-        let part = Entry { line, amount, bank_reference: String::new(), ..whole.clone() };
-        parts.push(with_details(part, detail, currency, shares_text));
+        let part = Entry { line: detail.line(), amount: sign * own, ..shared.clone() };
+        parts.push(with_details(Entry { charges: charges(detail, currency), ..part }, detail));
     }
     Ok(parts)
 }
 
-fn with_details(
-    mut entry: Entry,
-    detail: Element<'_>,
-    currency: Currency,
-    shares_text: bool,
-) -> Entry {
+fn with_details(mut entry: Entry, detail: Element<'_>) -> Entry {
     if entry.bank_reference.is_empty() {
         entry.bank_reference = reference(&detail.text(&["Refs/AcctSvcrRef"]));
     }
     entry.end_to_end = reference(&detail.text(&["Refs/EndToEndId"]));
     entry.quoted_reference = reference(&detail.text(&["RmtInf/Strd/CdtrRefInf/Ref"]));
-    let others = ["RmtInf/Strd/CdtrRefInf/Ref", "Refs/InstrId", "Refs/PmtInfId", "Refs/MsgId"];
+    let others =
+        ["RmtInf/Strd/CdtrRefInf/Ref", "Refs/InstrId", "Refs/MsgId", "Refs/PmtInfId", DOCUMENT];
     entry.other_references.extend(references(detail, &others));
-    entry.is_return |= is_return(detail);
-    entry.nature =
-        Some(nature(detail)).filter(|it| *it != Nature::Unspecified).unwrap_or(entry.nature);
-    entry.charges = if entry.amount < 0 { charges(detail, currency) } else { 0 };
+    read_codes(&mut entry, detail);
+    if entry.nature == Nature::Batch && detail.find("Amt").or(detail.find("AmtDtls")).is_some() {
+        entry.nature = Nature::Unspecified;
+    }
     // A return usually keeps the roles of the original payment.
-    let role = if (entry.amount > 0) == entry.is_return { "Cdtr" } else { "Dbtr" };
-    let text =
-        |path: String, inner| detail.find(&path).map(|it| it.text(inner)).unwrap_or_default();
-    entry.party = text(format!("RltdPties/{role}"), &["Nm", "Pty/Nm"]);
-    entry.party_account = squeeze(&text(format!("RltdPties/{role}Acct"), ACCOUNT));
+    let (role, own_role) =
+        if (entry.amount > 0) == entry.is_return { ("Cdtr", "Dbtr") } else { ("Dbtr", "Cdtr") };
+    if let Some(parties) = detail.find("RltdPties") {
+        let text =
+            |path: &str, inner| parties.find(path).map(|it| it.text(inner)).unwrap_or_default();
+        entry.party = text(role, &["Nm", "Pty/Nm"]);
+        entry.party_account = squeeze(&text(&format!("{role}Acct"), ACCOUNT));
+        entry.own_account = squeeze(&text(&format!("{own_role}Acct"), ACCOUNT));
+    }
+    // On its way to us, a payment gets the first of the other references from the banks.
+    let own = if entry.amount < 0 { &others[1..] } else { &others[3..] };
+    for it in TEXTS.iter().chain(own).flat_map(|path| detail.all(path)) {
+        entry.wording.add([it.raw().as_str()]);
+    }
+    entry.wording.add([entry.end_to_end.as_str()]);
     let text = detail.text(TEXTS);
-    if !text.is_empty() || !shares_text {
-        entry.wording = Wording::default();
-    }
-    for path in TEXTS {
-        let lines: Vec<_> = detail.all(path).into_iter().map(Element::raw).collect();
-        entry.wording.add(lines.iter().flat_map(|it| it.lines()));
-    }
-    // On its way to us, a payment gets the other references from the banks.
-    let own = if entry.amount < 0 { &others[1..] } else { &others[2..3] };
-    for it in references(detail, own).iter().chain([&entry.end_to_end]) {
-        entry.wording.add([it.as_str()]);
-    }
     if !text.is_empty() {
         entry.text = text;
     }
     entry
-}
-
-fn has_charges(entry: Element<'_>) -> bool {
-    entry.find("Chrgs").or(entry.find("NtryDtls/TxDtls/Chrgs")).is_some()
 }
 
 /// The itemised charges, as a debit.
@@ -253,28 +257,29 @@ fn charges(element: Element<'_>, currency: Currency) -> i128 {
     -amounts.into_iter().flatten().filter_map(|it| amount(it, currency).ok()).sum::<i128>()
 }
 
-fn nature(element: Element<'_>) -> Nature {
-    let [family, kind] =
-        ["BkTxCd/Domn/Fmly/Cd", "BkTxCd/Domn/Fmly/SubFmlyCd"].map(|it| element.text(&[it]));
-    if matches!(kind.as_str(), "CHRG" | "FEES" | "COMM" | "INTR") {
-        Nature::Charge
-    } else if matches!(family.as_str(), "RDDT" | "IDDT" | "CCRD" | "ICHQ")
-        || element.find("Refs/MndtId").is_some()
-    {
-        Nature::Collection
-    } else {
-        Nature::Unspecified
+/// Reads what an entry or one of its details says that the payment is.
+fn read_codes(entry: &mut Entry, element: Element<'_>) {
+    match element.text(&["RvslInd"]).as_str() {
+        "true" | "1" => entry.is_return = true,
+        "false" | "0" | "" => {}
+        _ => entry.contradiction = Some("its reversal indicator is neither true nor false"),
+    }
+    entry.is_return |= element.find("RtrInf").is_some();
+    if element.find("Refs/MndtId").is_some() && entry.nature == Nature::Unspecified {
+        entry.nature = Nature::Collection;
+    }
+    if let Some(family) = element.find("BkTxCd/Domn/Fmly") {
+        codes::read_iso(entry, &family.text(&["Cd"]), &family.text(&["SubFmlyCd"]));
+    } else if let Some(own) = element.find("BkTxCd/Prtry/Cd") {
+        codes::read_proprietary(entry, &own.content());
+    }
+    if entry.is_return && entry.contradiction == Some(codes::WRONG_SIDE) {
+        entry.contradiction = None;
     }
 }
 
 fn references(element: Element<'_>, paths: &[&str]) -> Vec<String> {
     paths.iter().flat_map(|path| element.all(path)).map(|it| reference(&it.content())).collect()
-}
-
-fn is_return(element: Element<'_>) -> bool {
-    matches!(element.text(&["RvslInd"]).as_str(), "true" | "1")
-        || RETURNS.contains(&element.text(&["BkTxCd/Domn/Fmly/SubFmlyCd"]).as_str())
-        || element.find("RtrInf").is_some()
 }
 
 fn date(element: Element<'_>) -> Result<Day, Fault> {

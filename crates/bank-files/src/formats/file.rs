@@ -23,10 +23,10 @@ pub struct BankFile {
     pub content: Content,
 }
 
-#[derive(Debug, PartialEq, Eq)]
-pub enum Content {
-    Statements(Vec<Statement>),
-    Statuses(StatusReport),
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Content {
+    pub statements: Vec<Statement>,
+    pub statuses: Vec<StatusReport>,
 }
 
 impl BankFile {
@@ -61,44 +61,44 @@ pub(super) fn parse(
             .with_hint("nothing was booked; unpack it, and give the files that it contains"));
     }
     let text = decode(name, bytes, encoding)?;
+    let only = |statements| Content { statements, statuses: Vec::new() };
     let content = if text.trim_start().starts_with('<') {
         read_xml(&text)
     } else if mt940::is_in(&text) {
-        mt940::read(&text).map(Content::Statements)
+        mt940::read(&text).map(only)
     } else if text.contains(trade_bill::TIME) {
-        trade_bill::read(&trade_bill::rows(name, &text)?).map(Content::Statements)
+        trade_bill::read(&trade_bill::rows(name, &text)?).map(only)
     } else {
-        Err(unknown_format())
+        Err(unknown_format(1))
     };
     content.map_err(refuse)
 }
 
-fn unknown_format() -> Fault {
+fn unknown_format(line: u64) -> Fault {
     Fault::at(
-        1,
+        line,
         "this is not a camt.052, camt.053, camt.054, pain.002, MT940 or WeChat Pay trade bill file",
     )
 }
 
 fn read_xml(text: &str) -> Result<Content, Fault> {
-    let xml = Xml::parse(text)?;
-    let (mut statements, mut reports) = (None::<Vec<_>>, Vec::new());
-    // Some banks put the document into an envelope.
-    for element in xml.elements() {
-        match element.name() {
-            "Stmt" | "Rpt" | "Ntfctn" => {
-                statements.get_or_insert_default().extend(camt::read(element)?);
+    let mut content = Content::default();
+    for xml in Xml::parse_all(text)? {
+        let mut is_known = false;
+        // Some banks put the documents into an envelope.
+        for element in xml.elements() {
+            match element.name() {
+                "Stmt" | "Rpt" | "Ntfctn" => content.statements.extend(camt::read(element)?),
+                "CstmrPmtStsRpt" => content.statuses.push(pain002::read(element)?),
+                _ => continue,
             }
-            "CstmrPmtStsRpt" => reports.push(element),
-            _ => {}
+            is_known = true;
+        }
+        if !is_known {
+            return Err(unknown_format(xml.elements().next().map_or(1, |it| it.line())));
         }
     }
-    match (statements, reports.as_slice()) {
-        (Some(statements), []) => Ok(Content::Statements(statements)),
-        (None, [report]) => pain002::read(*report).map(Content::Statuses),
-        (_, [.., last]) => Err(last.fault("a status report must be in a file of its own")),
-        (None, []) => Err(unknown_format()),
-    }
+    Ok(content)
 }
 
 /// The text, with LF as its line end.

@@ -1,6 +1,7 @@
 //! Readers of the files that a bank sends. Each refuses a file that does not add up, with its line.
 
 mod camt;
+mod codes;
 mod fields;
 mod file;
 mod mt940;

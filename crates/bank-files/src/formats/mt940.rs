@@ -6,6 +6,7 @@
 use client::Currency;
 use spreadsheet::shown;
 
+use super::codes;
 use super::fields::{self, Fault, reference};
 use crate::day::Day;
 use crate::statement::{Balance, Entry, Format, Nature, Statement};
@@ -13,8 +14,6 @@ use crate::text::{squeeze, tidy};
 
 /// A line of this length was wrapped, possibly inside a word.
 const LINE_CHARS: usize = 65;
-/// A customer's reference of this length may have been cut off.
-const REFERENCE_CHARS: usize = 16;
 /// Bounds the memory of a file whose entries have next to no text.
 const ENTRIES_MAX: usize = 2_000_000;
 
@@ -86,7 +85,7 @@ impl Reader {
                 self.number = value.split('/').next().and_then(|it| it.parse().ok());
             }
             ("60F" | "60M", None) => {
-                let (opening, currency) = balance(value)?;
+                let (opening, currency) = balance(value, true)?;
                 self.is_next_page = field.tag == "60M";
                 self.open = Some(Statement {
                     format: Format::Mt940,
@@ -121,14 +120,19 @@ impl Reader {
 
     fn close(&mut self, value: &str) -> Result<(), String> {
         let mut page = self.open.take().ok_or("the statement has no opening balance (:60F:)")?;
-        let (closing, currency) = balance(value)?;
+        let (closing, currency) = balance(value, false)?;
         if currency != page.currency {
             return Err(format!(
                 "the balance is in {currency}, but the account is in {}",
                 page.currency
             ));
         }
-        page.balances = page.balances.map(|[opening, _]| [opening, closing]);
+        let first =
+            page.entries.iter().filter_map(|it| it.booking_date).fold(closing.date, Day::min);
+        let dated = |it: Balance| {
+            if it.date == Day::default() { Balance { date: first, ..it } } else { it }
+        };
+        page.balances = page.balances.map(|[opening, _]| [dated(opening), closing]);
         fields::check_balances(&page)?;
         if self.is_next_page
             && let Some(last) = self.statements.last_mut()
@@ -146,7 +150,8 @@ impl Reader {
     }
 }
 
-fn balance(value: &str) -> Result<(Balance, Currency), String> {
+/// An account's first statement opens on no day.
+fn balance(value: &str, is_opening: bool) -> Result<(Balance, Currency), String> {
     let (Some(side @ ("C" | "D")), Some(day), Some(code), Some(number)) =
         (value.get(..1), value.get(1..7), value.get(7..10), value.get(10..))
     else {
@@ -154,7 +159,8 @@ fn balance(value: &str) -> Result<(Balance, Currency), String> {
     };
     let currency = fields::currency(code)?;
     let amount = amount(number, currency)? * if side == "C" { 1 } else { -1 };
-    Ok((Balance { date: date(day)?, amount }, currency))
+    let date = if is_opening && day == "000000" { Day::default() } else { date(day)? };
+    Ok((Balance { date, amount }, currency))
 }
 
 fn amount(number: &str, currency: Currency) -> Result<i128, String> {
@@ -229,21 +235,12 @@ fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, String> {
         amount: sign * amount(number, currency)?,
         bank_reference: reference(bank),
         text: tidy(&details.join(" ")),
-        nature: match kind.get(1..) {
-            Some("DDT" | "CHK") => Nature::Collection,
-            Some("CHG" | "COM" | "INT") => Nature::Charge,
-            _ => Nature::Unspecified,
-        },
-        is_return: is_reversal || kind.ends_with("RTI"),
+        is_return: is_reversal,
         ..Entry::default()
     };
-    if let Some(own) = Some(reference(customer)).filter(|it| !it.is_empty()) {
-        entry.wording.add([own.as_str()]);
-        if customer.trim_end().chars().count() == REFERENCE_CHARS {
-            entry.wording.cut_off();
-        }
-        entry.other_references = vec![own];
-    }
+    codes::read_swift(&mut entry, kind);
+    entry.other_references.extend(Some(reference(customer)).filter(|it| !it.is_empty()));
+    entry.wording.add(entry.other_references.iter().map(String::as_str));
     entry.wording.add(details.iter().copied());
     Ok(entry)
 }
@@ -254,7 +251,7 @@ fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
     let text = if let Some(separator) = subfield_separator(field.value) {
         read_subfields(entry, &lines.collect::<String>(), separator)
     } else {
-        entry.wording.add(lines.clone().filter(|it| it.trim() != "-"));
+        entry.wording.add(lines.clone());
         read_code_words(entry, lines)
     };
     let after = |words: [&str; 2]| {
@@ -266,11 +263,11 @@ fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
         entry.quoted_reference = reference(quoted);
         entry.other_references.push(reference(quoted));
     }
-    if after(["/MARF/", "MREF+"]).is_some() {
+    if after(["/MARF/", "MREF+"]).is_some() && entry.nature != Nature::Batch {
         entry.nature = Nature::Collection;
     }
     let charges = after(["/CHGS/", "CHGS+"]).and_then(|it| it.strip_prefix(currency.code()));
-    if let Some(Ok(charges)) = charges.filter(|_| entry.amount < 0).map(|it| amount(it, currency)) {
+    if let Some(Ok(charges)) = charges.map(|it| amount(it, currency)) {
         entry.charges = -charges;
     }
     let text = tidy(&text);
@@ -309,34 +306,28 @@ fn read_code_words<'a>(entry: &mut Entry, lines: impl Iterator<Item = &'a str>) 
 /// Returns the text, with a line for each keyword such as `EREF+`.
 fn read_subfields(entry: &mut Entry, subfields: &str, separator: char) -> String {
     const SUBFIELD_CHARS: usize = 27;
-    // Germany's business transaction codes.
-    match subfields.get(..3).filter(|_| separator == '?') {
-        Some("159") => entry.is_return = true,
-        Some("079" | "189" | "191" | "192" | "194") => entry.nature = Nature::Batch,
-        Some("005" | "104" | "105" | "106") => entry.nature = Nature::Collection,
-        Some("805" | "808") => entry.nature = Nature::Charge,
-        _ => {}
+    if let Some(code) = subfields.get(..3).filter(|_| separator == '?') {
+        codes::read_german(entry, code);
     }
-    let (mut text, mut party, mut lines) = (String::new(), String::new(), Vec::new());
+    let (mut text, mut party) = (String::new(), String::new());
     let all = subfields.split(separator).skip(1).filter_map(|it| it.split_at_checked(2));
     for (code, value) in all {
         match code.parse::<u8>() {
-            Ok(code @ (0 | 20..=29 | 60..=63)) => {
+            Ok(0 | 20..=29 | 60..=63) => {
                 let has_keyword = value.get(4..5) == Some("+");
-                if has_keyword || code == 20 {
-                    entry.wording.add(lines.drain(..));
-                }
-                lines.push(value);
+                entry.wording.add([value]);
                 text.push_str(if has_keyword { "\n" } else { "" });
                 text.push_str(value);
                 text.push_str(if value.chars().count() == SUBFIELD_CHARS { "" } else { "\n" });
             }
-            Ok(31) => entry.party_account = squeeze(value),
+            Ok(31) if entry.party_account.is_empty() => entry.party_account = squeeze(value),
+            Ok(38) if !value.trim().is_empty() => entry.party_account = squeeze(value),
             Ok(32 | 33) => party.push_str(value),
-            _ => {}
+            Ok(_) => {}
+            // The separator stood in the text.
+            Err(_) => entry.wording.add([format!("{code}{value}").as_str()]),
         }
     }
-    entry.wording.add(lines);
     entry.party = tidy(&party);
     text
 }

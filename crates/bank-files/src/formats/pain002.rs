@@ -1,12 +1,20 @@
 //! pain.002: the bank's answer to a payment order.
 
-use super::fields::Fault;
+use client::Currency;
+
+use super::fields::{self, Fault, reference};
 use super::xml::Element;
 use crate::day::Day;
-use crate::text::{clip, tidy};
+use crate::text::{clip, squeeze, tidy};
 
 /// Each payment repeats the reason of its order.
 const REASON_BYTES_MAX: usize = 500;
+/// The reasons that lie in a payment's accounts, banks or addresses, and so stop every copy of it. Any other, such as a
+/// past date or a lack of funds, may concern only a second copy of an order whose first the bank pays.
+const FINAL_REASONS: [&str; 16] = [
+    "AC01", "AC02", "AC03", "AC04", "AC05", "AC07", "BE04", "CNOR", "DNOR", "MD07", "RC01", "RC03",
+    "RC04", "RR01", "RR02", "RR03",
+];
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct StatusReport {
@@ -14,111 +22,146 @@ pub struct StatusReport {
     /// The status of the order as a whole. It applies to the payments that are not listed.
     pub order: Status,
     pub payments: Vec<Status>,
+    /// How many payments the order has, by the report.
+    pub(crate) count: Option<usize>,
 }
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Status {
     pub line: u64,
+    /// Empty if the file gives none.
     pub reference: String,
     /// Such as `RJCT`. Empty if the file gives none.
     pub code: String,
+    /// The reasons' codes and texts.
     pub reason: String,
-    /// Whether the reason is about this payment, and not about the whole file.
-    has_own_reason: bool,
+    reason_codes: Vec<String>,
+    /// The payment's amount and currency, if the file repeats them.
+    amount: Option<(String, String)>,
+    is_contradicted: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
+    /// The bank has the order, and nothing speaks against it.
     Pending,
-    /// The bank has the order, and means to pay it.
-    Accepted,
     Settled,
+    /// For a reason that stops every copy of the payment.
     Rejected,
-    /// The bank may have rejected a second copy, and may well pay the first.
-    Duplicate,
+    /// A person must look at it, for this reason.
+    Unclear(&'static str),
+}
+
+impl Verdict {
+    pub(crate) const CONTRADICTED: Self =
+        Self::Unclear("the status report contradicts itself or the order");
 }
 
 impl Status {
-    /// `is_accepted` says that the bank has accepted a copy of the order.
-    pub(crate) fn verdict(&self, is_accepted: bool) -> Verdict {
+    pub(crate) fn verdict(&self) -> Verdict {
+        let is_final = |code: &String| FINAL_REASONS.contains(&code.as_str());
+        let has_final = self.reason_codes.iter().any(is_final);
         match self.code.as_str() {
-            "RJCT" if self.may_concern_a_copy(is_accepted) => Verdict::Duplicate,
-            "RJCT" | "CANC" => Verdict::Rejected,
+            _ if self.is_contradicted => Verdict::CONTRADICTED,
+            "RJCT" if has_final && self.reason_codes.iter().all(is_final) => Verdict::Rejected,
+            "RJCT" | "CANC" => Verdict::Unclear("the bank may have refused only a second copy"),
+            "RVNM" | "RVMC" | "RVNA" => {
+                Verdict::Unclear("the bank could not verify the payee's name")
+            }
+            _ if has_final => Verdict::CONTRADICTED,
             "ACSC" | "ACCC" => Verdict::Settled,
-            "ACCP" | "ACSP" | "ACWC" | "PART" => Verdict::Accepted,
-            _ => Verdict::Pending,
+            "" | "RCVD" | "PDNG" | "PATC" | "RCVC" | "RVCM" => Verdict::Pending,
+            _ if self.is_acceptance() => Verdict::Pending,
+            _ => Verdict::Unclear("the bank's status is not known"),
         }
     }
 
-    fn may_concern_a_copy(&self, is_accepted: bool) -> bool {
-        const CODES: [&str; 7] = ["AM05", "DU01", "DU02", "DU03", "DU04", "DU05", "RF01"];
-        const STEMS: [&str; 13] = [
-            "DUPL",
-            "UNIQUE",
-            "TWICE",
-            "DOUBL",
-            "DOPPEL",
-            "DUBBEL",
-            "DUBLET",
-            "EINDEUTIG",
-            "ALREADY",
-            "BEREITS",
-            "DÉJÀ",
-            "DEJA",
-            "重复",
-        ];
-        let reason = self.reason.to_uppercase();
-        let words: Vec<_> = reason.split(|c: char| !c.is_alphanumeric()).collect();
-        if CODES.iter().any(|it| words.contains(it)) || STEMS.iter().any(|it| reason.contains(it)) {
-            return true;
-        }
-        // No list of words knows every bank. So a whole file is rejected for good only with a code that says why, such as
-        // AC01. Once a copy is accepted, only a lack of funds still stops that one.
-        let is_telling = |word: &&str| {
-            matches!(word.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9'])
-                && !word.starts_with("MS")
+    pub(crate) fn may_have_amount(&self, minor: i128, currency: Currency) -> bool {
+        self.amount.as_ref().is_none_or(|(amount, code)| {
+            code == currency.code() && fields::amount(amount, currency) == Ok(minor)
+        })
+    }
+
+    fn is_acceptance(&self) -> bool {
+        matches!(&*self.code, "ACTC" | "ACCP" | "ACFC" | "ACSP" | "ACWC" | "ACSC" | "ACCC" | "PART")
+    }
+
+    /// Whether it says that some payments have failed, without saying which.
+    fn is_mixed(&self) -> bool {
+        matches!(&*self.code, "PART" | "RVCM")
+    }
+
+    /// The status of a part of what this one is about. What the part does not say, it inherits.
+    fn within(&self, element: Element<'_>, tag: &str) -> Self {
+        let own = Some(clip(&element.text(&[tag]), 35).to_owned()).filter(|it| !it.is_empty());
+        let reason = element.text(&["StsRsnInf/Rsn", "StsRsnInf/AddtlInf"]);
+        let codes = element.all("StsRsnInf/Rsn").into_iter().map(Element::content);
+        let inherited = self.reason_codes.iter().filter(|_| self.code == "RJCT").cloned();
+        let mut reason_codes: Vec<_> =
+            codes.chain(inherited).map(|it| clip(&it, 35).to_owned()).collect();
+        reason_codes.sort();
+        reason_codes.dedup();
+        reason_codes.truncate(FINAL_REASONS.len() + 1);
+        let is_paid = |code: &str| matches!(code, "ACSC" | "ACCC");
+        let is_contradicted = match &own {
+            Some(own) => is_paid(own) && self.code == "RJCT",
+            None => is_paid(&self.code) && !reason.is_empty(),
         };
-        match (self.has_own_reason, is_accepted) {
-            (true, _) => false,
-            (false, true) => !words.contains(&"AM04"),
-            (false, false) => !reason.is_empty() && !words.iter().any(is_telling),
+        Self {
+            line: element.line(),
+            code: own.unwrap_or_else(|| self.code.clone()),
+            reason: clip(&tidy(&format!("{reason} {}", self.reason)), REASON_BYTES_MAX).to_owned(),
+            reason_codes,
+            is_contradicted: is_contradicted || self.is_contradicted,
+            ..Self::default()
         }
+    }
+}
+
+impl StatusReport {
+    /// Whether the bank has accepted the order, or a part of it.
+    pub(crate) fn accepts(&self) -> bool {
+        self.payments.iter().chain([&self.order]).any(Status::is_acceptance)
     }
 }
 
 pub(super) fn read(report: Element<'_>) -> Result<StatusReport, Fault> {
-    let reason = |it: Element<'_>| {
-        clip(&it.text(&["StsRsnInf/Rsn", "StsRsnInf/AddtlInf"]), REASON_BYTES_MAX).to_owned()
-    };
-    let code = |it: Element<'_>, tag| it.find(tag).map(|it| clip(&it.content(), 35).to_owned());
     let group = report.need("OrgnlGrpInfAndSts")?;
-    let (group_code, group_reason) = (code(group, "GrpSts").unwrap_or_default(), reason(group));
-    let mut order = Status {
-        line: group.line(),
-        reference: group.need("OrgnlMsgId")?.content(),
-        code: group_code.clone(),
-        reason: group_reason.clone(),
-        has_own_reason: false,
-    };
+    let kind = group.text(&["OrgnlMsgNmId"]).to_lowercase();
+    // It may answer a request to recall the payments.
+    let is_contradicted = kind.contains("camt") || kind.contains("pain.007");
+    let whole = Status { is_contradicted, ..Status::default() }.within(group, "GrpSts");
     let (blocks, mut payments) = (report.all("OrgnlPmtInfAndSts"), Vec::new());
-    for &block in &blocks {
-        let block_code = code(block, "PmtInfSts").unwrap_or_else(|| group_code.clone());
-        let block_reason = tidy(&format!("{} {group_reason}", reason(block)));
-        for it in block.all("TxInfAndSts") {
-            let reference = it.need("OrgnlEndToEndId").or_else(|_| it.need("OrgnlInstrId"))?;
+    let mut order = whole.clone();
+    for &element in &blocks {
+        let (block, lines) = (whole.within(element, "PmtInfSts"), element.all("TxInfAndSts"));
+        for &it in &lines {
+            let ids = ["OrgnlEndToEndId", "OrgnlInstrId"].map(|tag| reference(&it.text(&[tag])));
+            let amount = it.find("OrgnlTxRef/Amt/InstdAmt");
+            let status = block.within(it, "TxSts");
             payments.push(Status {
-                line: it.line(),
-                reference: reference.content(),
-                code: code(it, "TxSts").unwrap_or_else(|| block_code.clone()),
-                reason: tidy(&format!("{} {block_reason}", reason(it))),
-                has_own_reason: !reason(it).is_empty() || block_code != "RJCT",
+                reference: ids.into_iter().find(|it| !it.is_empty()).unwrap_or_default(),
+                amount: amount.map(|it| (it.content(), squeeze(it.attribute("Ccy")))),
+                is_contradicted: status.is_contradicted || status.is_mixed(),
+                ..status
             });
         }
         // Our orders have one block, so its status is the order's.
-        if blocks.len() == 1 && order.code != "PART" {
-            (order.code, order.reason) = (block_code, block_reason);
+        if blocks.len() == 1 && !whole.is_mixed() {
+            order = block;
+        } else if lines.is_empty() {
+            payments.push(block);
         }
     }
+    let counts = blocks.iter().chain([&group]).flat_map(|it| it.all("NbOfTxsPerSts"));
+    let rejected = counts.filter(|it| it.text(&["DtldSts"]) == "RJCT");
+    let rejected = rejected.map(|it| it.text(&["DtldNbOfTxs"]).parse().unwrap_or(usize::MAX)).max();
+    let listed = payments.iter().filter(|it| it.code == "RJCT").count();
+    let is_explained = payments.iter().any(|it| !it.is_acceptance() && it.code != "RCVC");
+    order.is_contradicted |=
+        order.is_mixed() && !is_explained || order.code != "RJCT" && rejected > Some(listed);
+    order.reference = group.need("OrgnlMsgId")?.content();
     let created = Day::parse(&report.text(&["GrpHdr/CreDtTm"])).ok();
-    Ok(StatusReport { created, order, payments })
+    let count = group.text(&["OrgnlNbOfTxs"]).parse().ok();
+    Ok(StatusReport { created, order, payments, count })
 }

@@ -45,8 +45,7 @@ fn read(text: &str) -> Result<Content, String> {
 }
 
 fn statement(text: &str) -> Statement {
-    let Content::Statements(mut all) = read(text).unwrap() else { panic!("{text}") };
-    all.remove(0)
+    read(text).unwrap().statements.remove(0)
 }
 
 #[test]
@@ -116,9 +115,29 @@ fn ordinary_deviations_are_read() {
 }
 
 #[test]
+fn a_first_statement_opens_on_the_day_of_its_first_entry() {
+    let [opening, _] = statement(&MT940.replace("D251231", "D000000")).balances.unwrap();
+    assert_eq!(opening.date.to_string(), "2026-01-02");
+}
+
+#[test]
+fn a_file_may_have_several_documents() {
+    let report = "<Document><CstmrPmtStsRpt><OrgnlGrpInfAndSts><OrgnlMsgId>A</OrgnlMsgId><GrpSts>ACCP</GrpSts></OrgnlGrpInfAndSts>\
+        <OrgnlPmtInfAndSts><TxInfAndSts/></OrgnlPmtInfAndSts></CstmrPmtStsRpt></Document>";
+    let text = format!("{NOTIFICATION}\n\n{NOTIFICATION}{report}\n{report}\n");
+    let Content { statements, statuses } = read(&text).unwrap();
+    assert_eq!(Vec::from_iter(statements.iter().map(|it| it.entries[0].line)), [3, 10]);
+    assert_eq!(Vec::from_iter(statuses.iter().map(|it| it.payments[0].line)), [13, 14]);
+    for rest in ["<Document><Ntfctn>", "<Other></Other>"] {
+        let error = read(&format!("{text}{rest}")).unwrap_err();
+        assert!(error.starts_with("f, line 15: "), "{error}");
+    }
+}
+
+#[test]
 fn a_long_run_of_text_tags_is_read() {
     let text = MT940.replace(":62F:", &format!("{}:62F:", ":86:word\n".repeat(100_000)));
-    let Ok(Content::Statements(all)) = parse("f", text.as_bytes(), None) else { panic!() };
+    let all = parse("f", text.as_bytes(), None).unwrap().statements;
     assert_eq!(all[0].entries[1].text.len(), 499_999);
 }
 
@@ -133,7 +152,7 @@ fn a_bad_file_is_refused_with_its_line_and_cause() {
         (BILL, "`2,", "`3,", "5: 总交易单数 is 3"),
         (BILL, "0.06000", "0.07000", "5: 手续费总金额 is 0.03"),
         (BILL, "总交易单数", "", "5: the bill does not end"),
-        (NOTIFICATION, "2.000", "2.01", "3: the entry is 3.00, but its details add up to 3.01"),
+        (MT940, "C260102EUR", "C000000EUR", "9: `000000` is not a date"),
         (NOTIFICATION, "3.00", "-3.00", "3: `-3.00` is not an amount"),
         (NOTIFICATION, "<Document>", "<!DOCTYPE a [<!ENTITY b 'c'>]><Document>", "2: a DOCTYPE"),
         (NOTIFICATION, "&amp;", "&b;", "4: the XML is malformed"),
@@ -162,7 +181,7 @@ fn real_data_is_read_or_refused_for_its_own_fault() {
         ("mt940-mbank.sta", 3),
         ("wechatpay-trade-bill.csv", 45 + 8),
     ] {
-        let Content::Statements(all) = sample(name).unwrap() else { panic!("{name}") };
+        let all = sample(name).unwrap().statements;
         assert_eq!(all.iter().map(|it| it.entries.len()).sum::<usize>(), entries, "{name}");
     }
     for (name, fault) in [
@@ -175,16 +194,13 @@ fn real_data_is_read_or_refused_for_its_own_fault() {
         let error = sample(name).unwrap_err();
         assert!(error.contains(fault), "{name}: {error}");
     }
+    let copy = Verdict::Unclear("the bank may have refused only a second copy");
     for (name, verdict) in [
-        ("pain002-goldman-accepted.xml", Verdict::Accepted),
-        ("pain002-nordea-group-rejected.xml", Verdict::Duplicate),
-        ("pain002-nordea-payment-rejected.xml", Verdict::Rejected),
+        ("pain002-goldman-accepted.xml", Verdict::Pending),
+        ("pain002-nordea-group-rejected.xml", copy),
+        ("pain002-nordea-payment-rejected.xml", copy),
     ] {
-        let Content::Statuses(report) = sample(name).unwrap() else { panic!("{name}") };
-        assert_eq!(
-            report.payments.first().unwrap_or(&report.order).verdict(false),
-            verdict,
-            "{name}"
-        );
+        let report = sample(name).unwrap().statuses.remove(0);
+        assert_eq!(report.payments.first().unwrap_or(&report.order).verdict(), verdict, "{name}");
     }
 }

@@ -140,6 +140,7 @@ impl<'a> Row<'a> {
                 self.get("商品名称")?,
                 self.get("商户数据包")?
             )),
+            is_verbatim: true,
             ..Entry::default()
         };
         let mut fee = Entry {
@@ -151,8 +152,7 @@ impl<'a> Row<'a> {
             ..trade.clone()
         };
         for entry in [&mut trade, &mut fee] {
-            entry.wording.add([entry.text.as_str()]);
-            entry.wording.add([entry.end_to_end.as_str()]);
+            entry.wording.add([entry.text.as_str(), entry.end_to_end.as_str()]);
         }
         Ok(if fee.amount == 0 { vec![trade] } else { vec![trade, fee] })
     }

@@ -1,5 +1,6 @@
 //! A bounded XML tree, read by local names so that one reader serves all versions of a message.
 
+use quick_xml::events::Event;
 use roxmltree::{Document, Error, Node, ParsingOptions};
 
 use super::fields::Fault;
@@ -12,15 +13,35 @@ const NODES_MAX: u32 = 5_000_000;
 
 pub(super) struct Xml<'a> {
     document: Document<'a>,
-    /// Blank lines before the declaration, which the parser would refuse.
+    /// The file's lines above the document.
     lines_skipped: u64,
     line_ends: Vec<usize>,
 }
 
 impl<'a> Xml<'a> {
-    pub(super) fn parse(text: &'a str) -> Result<Self, Fault> {
-        let lines_skipped = text.lines().take_while(|line| line.trim().is_empty()).count() as u64;
-        let text = text.trim_start();
+    /// A download may have several documents, one after the other.
+    pub(super) fn parse_all(text: &'a str) -> Result<Vec<Self>, Fault> {
+        let fault = match Self::parse(text, 0) {
+            Ok(only) => return Ok(vec![only]),
+            Err(fault) => fault,
+        };
+        let (mut all, mut rest, mut lines) = (Vec::new(), text, 0);
+        while !rest.trim().is_empty() {
+            let end = root_end(rest).and_then(|end| rest.split_at_checked(end));
+            let (document, after) = end.unwrap_or((rest, ""));
+            if document.len() == text.len() {
+                return Err(fault);
+            }
+            all.push(Self::parse(document, lines)?);
+            (rest, lines) = (after, lines + document.matches('\n').count() as u64);
+        }
+        Ok(all)
+    }
+
+    fn parse(whole: &'a str, lines_above: u64) -> Result<Self, Fault> {
+        let text = whole.trim_start();
+        let blank = whole.split_at(whole.len() - text.len()).0;
+        let lines_skipped = lines_above + blank.matches('\n').count() as u64;
         let options =
             ParsingOptions { allow_dtd: false, nodes_limit: NODES_MAX, ..Default::default() };
         let document = Document::parse_with_options(text, options).map_err(|why| {
@@ -50,6 +71,19 @@ impl<'a> Xml<'a> {
     }
 }
 
+fn root_end(text: &str) -> Option<usize> {
+    let (mut reader, mut depth) = (quick_xml::Reader::from_str(text), 0_usize);
+    loop {
+        match reader.read_event().ok()? {
+            Event::Start(_) => depth += 1,
+            Event::End(_) if depth <= 1 => return reader.buffer_position().try_into().ok(),
+            Event::End(_) => depth -= 1,
+            Event::Eof => return None,
+            _ => {}
+        }
+    }
+}
+
 #[derive(Clone, Copy)]
 pub(super) struct Element<'a> {
     xml: &'a Xml<'a>,
@@ -72,10 +106,17 @@ impl<'a> Element<'a> {
 
     /// The elements at a path such as `NtryDtls/TxDtls`.
     pub(super) fn all(self, path: &str) -> Vec<Self> {
-        path.split('/').fold(vec![self], |parents, name| {
-            let children = parents.iter().flat_map(|parent| parent.node.children());
-            children.map(|node| Self { node, ..self }).filter(|it| it.name() == name).collect()
-        })
+        let (name, rest) = path.split_once('/').unwrap_or((path, ""));
+        let mut found = Vec::new();
+        for node in self.node.children() {
+            let child = Self { node, ..self };
+            match rest {
+                _ if child.name() != name => {}
+                "" => found.push(child),
+                _ => found.append(&mut child.all(rest)),
+            }
+        }
+        found
     }
 
     pub(super) fn find(self, path: &str) -> Option<Self> {

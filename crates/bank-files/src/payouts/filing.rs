@@ -1,20 +1,19 @@
 //! Holds the money of a table's new payouts, and puts them into payment orders.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
 use app::exit::Failure;
 use client::ValueDate;
 use serde::Serialize;
-use spreadsheet::shown;
 
 use super::delivery::{self, Delivery, WrittenFile};
 use super::order::{Milestone, Order, Payout};
 use super::party::{Party, check_text};
 use super::rows::{PayoutTable, Row, locate};
 use super::standing::{Standing, is_marked_as_paid, mark_as_waiting};
-use super::{holding, ids, references, sepa};
+use super::{holding, references, remittance, sepa};
 use crate::day::Day;
 use crate::mirror::{Mirror, damaged, each};
 use crate::profile::{PayoutFormat, Profile};
@@ -22,6 +21,7 @@ use crate::register::Register;
 
 /// Of the bad rows of a table, so many are shown.
 const FAULTS_MAX: usize = 20;
+const SEPA_CENTS_MAX: i128 = 99_999_999_999;
 
 pub struct Filing<'a> {
     pub folder: &'a Path,
@@ -59,9 +59,10 @@ pub async fn pay_out(
     table: &PayoutTable,
     filing: &Filing<'_>,
 ) -> Result<PayoutReport, Failure> {
-    let debtor = Party::new(&profile.holder, &profile.number, &profile.bic, None);
+    let debtor =
+        Party::new(&profile.holder, &profile.number, &profile.bic, profile.address.clone());
     debtor.check().map_err(|why| {
-        Failure::config(format!("the profile's `holder`, `number` or `bic`: {why}"))
+        Failure::config(format!("the profile's `holder`, `number`, `bic` or `address`: {why}"))
     })?;
     let date = filing.date.map_or(mirror.today(), Day::from);
     mirror.check_date("--date", date)?;
@@ -77,7 +78,6 @@ pub async fn pay_out(
         Ok((!is_marked_as_paid(mirror, &row.reference).await?).then_some(row))
     });
     let new: Vec<_> = new.await?.into_iter().flatten().collect();
-    check_rows(mirror, &table.name, &new).await?;
 
     let register = Register::enter(mirror, mirror.today()).await?;
     let (format, report, errors) =
@@ -88,6 +88,7 @@ pub async fn pay_out(
     if is_stopped {
         Box::pin(filer.adopt(new, &lost)).await?;
     } else {
+        filer.check(&table.name, &new).await?;
         Box::pin(filer.file(&new)).await?;
     }
     let late = table.rows.iter().zip(&mut filed).filter(|(_, it)| it.is_none());
@@ -98,37 +99,6 @@ pub async fn pay_out(
     let lines =
         each(table.rows.iter().zip(filed), async |(row, payout)| filer.line(row, payout).await);
     Ok(PayoutReport { payouts: lines.await?, ..filer.report })
-}
-
-/// Only new rows are checked, since the others can no longer be corrected.
-async fn check_rows(mirror: &Mirror, file: &str, rows: &[&Row]) -> Result<(), Failure> {
-    let numbers: HashMap<_, _> = rows.iter().map(|row| (&row.terms.id, row.number)).collect();
-    let faults = rows.iter().filter_map(|Row { number, terms, details, .. }| {
-        let mut twins =
-            ids::other_spellings(&terms.id).into_iter().filter_map(|it| numbers.get(&it));
-        let twin = twins.find(|other| *other < number);
-        let twin = twin.map(|other| {
-            format!(
-                "a spreadsheet would take the id `{}` for that of row {other}",
-                shown(&terms.id)
-            )
-        });
-        let fault =
-            details.payee.check().and_then(|()| check_text("memo", &details.memo, 140)).err();
-        Some(format!("row {number}: {}", fault.or(twin)?))
-    });
-    let faults: Vec<_> = faults.take(FAULTS_MAX).collect();
-    if !faults.is_empty() {
-        let cause = format!("{file}, {}", faults.join("; "));
-        return Err(
-            Failure::coded("INVALID_FIELD", cause).with_hint("correct the file; nothing was held")
-        );
-    }
-    let payers: BTreeMap<_, _> = rows.iter().map(|row| (row.payer, row.number)).collect();
-    let checks = each(payers, async |(payer, row)| {
-        mirror.cluster.check_account(payer).await.map_err(|why| locate(file, row, why))
-    });
-    checks.await.map(drop)
 }
 
 struct Filer<'a> {
@@ -153,15 +123,56 @@ impl Filer<'_> {
         Ok(lost.await?.into_iter().flatten().collect())
     }
 
+    /// Finds what would make a bank refuse the order. Only new rows are checked, since the others cannot be corrected.
+    async fn check(&self, file: &str, rows: &[&Row]) -> Result<(), Failure> {
+        let mirror = self.mirror;
+        let faults = rows
+            .iter()
+            .filter_map(|row| Some(format!("row {}: {}", row.number, self.check_row(row).err()?)));
+        let mut faults: Vec<_> = faults.take(FAULTS_MAX).collect();
+        // The bank's day may be behind ours.
+        if !rows.is_empty() && self.date < mirror.today().plus(-1) {
+            faults.push(format!("--date {} is in the past", self.date));
+        }
+        if !faults.is_empty() {
+            let cause = format!("{file}, {}", faults.join("; "));
+            return Err(
+                Failure::coded("INVALID_FIELD", cause).with_hint("correct that; nothing was held")
+            );
+        }
+        let payers: BTreeMap<_, _> = rows.iter().map(|row| (row.payer, row.number)).collect();
+        let checks = each(payers, async |(payer, row)| {
+            mirror.cluster.check_account(payer).await.map_err(|why| locate(file, row, why))
+        });
+        checks.await.map(drop)
+    }
+
+    fn check_row(&self, row: &Row) -> Result<(), String> {
+        let payee = &row.details.payee;
+        row.integrity.clone()?;
+        payee.check()?;
+        check_text("memo", &row.details.memo, 140)?;
+        remittance::check(&row.details)?;
+        let (to, needs_addresses) = (payee.country(), self.debtor.needs_addresses(payee));
+        if needs_addresses && payee.address.is_none() {
+            Err(format!("a payment to {to} needs the payee's address_town and address_country"))
+        } else if needs_addresses && self.debtor.address.is_none() {
+            Err(format!("a payment to {to} needs your own `address` in the profile"))
+        } else if payee.has_qr_iban() && !matches!(self.mirror.currency.code(), "CHF" | "EUR") {
+            Err("a QR-IBAN takes only CHF and EUR".to_owned())
+        } else if self.is_sepa(row) && row.terms.amount > SEPA_CENTS_MAX {
+            Err("a SEPA payment is at most 999999999.99".to_owned())
+        } else if self.is_sepa(row) && !sepa::latin(&payee.name, 70).contains(char::is_alphanumeric)
+        {
+            Err("the name has no letter or digit that SEPA can carry".to_owned())
+        } else {
+            Ok(())
+        }
+    }
+
     /// SEPA payments get an order of their own, because a single other one would change the charges of all.
     async fn file(&mut self, rows: &[&Row]) -> Result<(), Failure> {
         let held = self.hold(rows).await?;
-        if !held.is_empty() && self.date < self.mirror.today() {
-            let date = self.date;
-            self.report.warnings.push(format!(
-                "--date {date} is in the past; the bank may reject the order, or pay it at once"
-            ));
-        }
         let warnings: Vec<_> = held.iter().flat_map(|(row, _)| self.warnings(row)).collect();
         self.report.warnings.extend(warnings);
         let (sepa, others): (Vec<_>, Vec<_>) =
@@ -249,6 +260,7 @@ impl Filer<'_> {
         self.mirror.currency.code() == "EUR"
             && is_reachable(&self.debtor)
             && is_reachable(&row.details.payee)
+            && !remittance::is_qr_reference(&row.details.reference)
     }
 
     fn warnings(&self, row: &Row) -> Vec<String> {
@@ -268,11 +280,6 @@ impl Filer<'_> {
             all.push(
                 "it is not a SEPA payment, so it goes into an order with shared charges".to_owned(),
             );
-        }
-        let (from, to) = (self.debtor.country(), payee.country());
-        if payee.address.is_none() && from != to && !(sepa::is_in_eea(from) && sepa::is_in_eea(to))
-        {
-            all.push(format!("banks may demand an address for a payment to {to}; add address_town and address_country"));
         }
         all.into_iter().map(|it| format!("row {}: {it}", row.number)).collect()
     }

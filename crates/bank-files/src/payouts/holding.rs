@@ -28,8 +28,11 @@ pub(super) async fn find(mirror: &Mirror, row: &Row) -> Result<Option<Payout>, F
 }
 
 fn check_unchanged(mirror: &Mirror, terms: &Terms, hold: &Hold, row: &Row) -> Result<(), Failure> {
-    // An address directs no money, so a table may gain one.
-    let essence = |Details { payee, memo }: Details| (Party { address: None, ..payee }, memo);
+    // Once a payout has ended, its payee may move. Until then, the user may think that a new address reaches the bank.
+    let essence = |mut it: Details| {
+        it.payee.address.take_if(|_| hold.state != HoldState::Active);
+        it
+    };
     let stored = terms.details(hold).map(essence);
     if (&terms.payer, terms.amount) == (&row.terms.payer, row.terms.amount)
         && stored.as_ref().is_none_or(|it| *it == essence(row.details.clone()))
@@ -38,9 +41,14 @@ fn check_unchanged(mirror: &Mirror, terms: &Terms, hold: &Hold, row: &Row) -> Re
     }
     let Terms { id, payer, amount, .. } = terms;
     let amount = mirror.currency.display(*amount);
-    let payee = stored.map(|(Party { name, account, .. }, memo)| {
-        format!(" to {name}, {account}, with the memo `{memo}`")
-    });
+    let payee =
+        stored.map(|Details { payee: Party { name, account, address, .. }, memo, reference }| {
+            let town = address.map_or_else(|| "no address".to_owned(), |it| it.town);
+            format!(
+                " to {name} ({town}), {account}, quoting `{}`",
+                format!("{reference} {memo}").trim()
+            )
+        });
     let cause =
         format!("the id `{id}` already pays {amount} from {payer}{}", payee.unwrap_or_default());
     Err(Failure::coded("KEY_REUSED", cause)

@@ -32,6 +32,9 @@ pub(crate) struct Terms {
 pub(crate) struct Details {
     pub(crate) payee: Party,
     pub(crate) memo: String,
+    /// The payee's structured reference.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) reference: String,
 }
 
 impl Terms {
@@ -42,7 +45,13 @@ impl Terms {
     /// `None` once the payer is erased.
     pub(super) fn details(&self, hold: &Hold) -> Option<Details> {
         let stored = hold.text.metadata.get(DETAILS).and_then(|it| serde_json::from_str(it).ok());
-        let earlier = || Some(Details { payee: self.payee.clone()?, memo: self.memo.clone() });
+        let earlier = || {
+            Some(Details {
+                payee: self.payee.clone()?,
+                memo: self.memo.clone(),
+                reference: String::new(),
+            })
+        };
         stored.or_else(earlier).filter(|_| !hold.text.metadata.is_empty())
     }
 

@@ -5,7 +5,7 @@ use quick_xml::escape::escape;
 
 use super::order::{Details, Order, Payout};
 use super::party::{Address, Party};
-use super::sepa;
+use super::{remittance, sepa};
 use crate::profile::PayoutFormat;
 
 pub(super) fn write(
@@ -36,6 +36,7 @@ pub(super) fn write(
     let (count, sum) =
         (payouts.len(), currency.display(payouts.iter().map(|(it, _)| it.terms.amount).sum()));
     let (holder, account) = (escape(text(&debtor.name, 70)), account(debtor));
+    let address = address(debtor, &text);
     let agent = match debtor.bic.as_str() {
         "" => element("Othr/Id", "NOTPROVIDED"),
         bic => element(bic_tag, bic),
@@ -59,7 +60,7 @@ pub(super) fn write(
       <CtrlSum>{sum}</CtrlSum>
       {service}
       <ReqdExctnDt>{date}</ReqdExctnDt>
-      <Dbtr><Nm>{holder}</Nm></Dbtr>
+      <Dbtr><Nm>{holder}</Nm>{address}</Dbtr>
       <DbtrAcct>{account}</DbtrAcct>
       <DbtrAgt><FinInstnId>{agent}</FinInstnId></DbtrAgt>
       <ChrgBr>{charges}</ChrgBr>{payments}
@@ -72,7 +73,10 @@ pub(super) fn write(
 }
 
 fn payment(
-    (Payout { reference, terms, .. }, Details { payee, memo }): &(&Payout, Details),
+    (Payout { reference, terms, .. }, Details { payee, memo, reference: quoted }): &(
+        &Payout,
+        Details,
+    ),
     bic_tag: &str,
     currency: Currency,
     text: &dyn Fn(&str, usize) -> String,
@@ -80,18 +84,20 @@ fn payment(
     let amount = currency.display(terms.amount);
     let agent = element(&format!("CdtrAgt/FinInstnId/{bic_tag}"), &payee.bic);
     let (name, account) = (escape(text(&payee.name, 70)), account(payee));
-    let memo = element("RmtInf/Ustrd", &text(memo, 140));
-    let address = payee.address.as_ref().map(|Address { street, postcode, town, country }| {
-        let fields = [
-            ("StrtNm", street, 70),
-            ("PstCd", postcode, 16),
-            ("TwnNm", town, 35),
-            ("Ctry", country, 2),
-        ];
-        let fields = fields.map(|(tag, value, chars_max)| element(tag, &text(value, chars_max)));
-        format!("<PstlAdr>{}</PstlAdr>", fields.concat())
-    });
-    let address = address.unwrap_or_default();
+    let memo = if quoted.is_empty() {
+        element("RmtInf/Ustrd", &text(memo, 140))
+    } else {
+        let kind = if remittance::is_qr_reference(quoted) {
+            "<Prtry>QRR</Prtry>"
+        } else {
+            "<Cd>SCOR</Cd>"
+        };
+        let (quoted, memo) = (element("Ref", quoted), element("AddtlRmtInf", &text(memo, 140)));
+        format!(
+            "<RmtInf><Strd><CdtrRefInf><Tp><CdOrPrtry>{kind}</CdOrPrtry></Tp>{quoted}</CdtrRefInf>{memo}</Strd></RmtInf>"
+        )
+    };
+    let address = address(payee, text);
     format!(
         r#"
       <CdtTrfTxInf>
@@ -103,6 +109,20 @@ fn payment(
         {memo}
       </CdtTrfTxInf>"#
     )
+}
+
+fn address(party: &Party, text: &dyn Fn(&str, usize) -> String) -> String {
+    let Some(Address { street, postcode, town, country }) = &party.address else {
+        return String::new();
+    };
+    let fields = [
+        ("StrtNm", street, 70),
+        ("PstCd", postcode, 16),
+        ("TwnNm", town, 35),
+        ("Ctry", country, 2),
+    ];
+    let fields = fields.map(|(tag, value, chars_max)| element(tag, &text(value, chars_max)));
+    format!("<PstlAdr>{}</PstlAdr>", fields.concat())
 }
 
 fn account(party: &Party) -> String {

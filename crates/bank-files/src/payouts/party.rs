@@ -20,8 +20,11 @@ pub(crate) struct Party {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Address {
+    #[serde(default)]
     pub(crate) street: String,
+    #[serde(default)]
     pub(crate) postcode: String,
     pub(crate) town: String,
     pub(crate) country: String,
@@ -80,6 +83,21 @@ impl Party {
 
     pub(super) fn has_iban(&self) -> bool {
         matches!(self.account.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9', ..])
+    }
+
+    /// Swiss banks have a second bank code, from 30000 to 31999, for the payments of QR-bills.
+    pub(super) fn has_qr_iban(&self) -> bool {
+        self.has_iban()
+            && matches!(self.country(), "CH" | "LI")
+            && matches!(self.account.get(4..6), Some("30" | "31"))
+    }
+
+    /// Whether banks demand the addresses of both for a payment from this party to the other.
+    pub(super) fn needs_addresses(&self, payee: &Self) -> bool {
+        let (from, to) = (self.country(), payee.country());
+        from == "CH"
+            || payee.has_qr_iban()
+            || from != to && !(sepa::is_in_eea(from) && sepa::is_in_eea(to))
     }
 
     /// The country of its bank.

@@ -69,11 +69,7 @@ pub(crate) fn references_in(entry: &Entry) -> Vec<String> {
 
 /// The whole words of that form. Among the text, `PO` and 14 decimal digits is more likely a purchase order.
 pub(crate) fn references_of_our_form(entry: &Entry) -> Vec<String> {
-    let readings = entry.wording.readings();
-    let is_number = |it: &str| {
-        it.strip_prefix("po").is_some_and(|it| it.bytes().all(|byte| byte.is_ascii_digit()))
-    };
-    let words = readings.words().filter(|it| it.len() == REFERENCE_CHARS && !is_number(it));
+    let words = entry.wording.words_with("P").filter(|it| !may_be_purchase_order(it));
     let all = words.chain(entry.references()).map(str::to_uppercase);
     Vec::from_iter(all.filter(|it| is_of_our_form(it)).collect::<BTreeSet<_>>())
 }

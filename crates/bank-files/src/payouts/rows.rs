@@ -12,7 +12,7 @@ use super::party::{Address, Party, check_text};
 use super::{ids, references};
 use crate::mirror::Mirror;
 use crate::profile::Resolve;
-use crate::text::tidy;
+use crate::text::{squeeze, tidy};
 
 /// The same limits as a payroll's.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -36,6 +36,8 @@ pub(super) struct Row {
     pub(super) other_readings: Vec<String>,
     pub(super) terms: Terms,
     pub(super) details: Details,
+    /// Fails if a spreadsheet may have changed it, which matters only if it is new.
+    pub(super) integrity: Result<(), String>,
 }
 
 /// Reads the whole table, and stops at the first row whose id, payer or amount is bad.
@@ -52,7 +54,7 @@ pub fn read_payouts(
         table.titles().iter().any(|it| fold(it) == title).then(|| column(title)).transpose()
     };
     let names = [column("id")?, column("payer")?, column("name")?, column("bank_account")?];
-    let (bic, memo) = (optional("bic")?, optional("memo")?);
+    let extras = [optional("bic")?, optional("memo")?, optional("reference")?];
     let address = ADDRESS.map(optional).into_iter().collect::<Result<Vec<_>, _>>()?;
     let columns = PaymentColumns {
         amount: column("amount")?,
@@ -73,7 +75,7 @@ pub fn read_payouts(
                 .unwrap_or_default()
         };
         let [id, payer, name, account] = names.each_ref().map(Some).map(cell);
-        let [bic, memo] = [&bic, &memo].map(Option::as_ref).map(cell);
+        let [bic, memo, quoted] = extras.each_ref().map(Option::as_ref).map(cell);
         if rows.len() == ROWS_MAX {
             return Err(refuse(format!("the file has more than {ROWS_MAX} payouts")));
         }
@@ -85,11 +87,23 @@ pub fn read_payouts(
             return Err(refuse(format!("row {first} has the id `{}` too", shown(&id))));
         }
         let address = address_of(address.iter().map(Option::as_ref).map(cell));
-        let details = Details { payee: Party::new(&name, &account, &bic, address), memo };
+        let integrity = ids::check_id(&id)
+            .and(ids::check_digits("bank_account", &account, record.is_number(&names[3])))
+            .and(ids::check_digits("reference", &quoted, false));
+        let payee = Party::new(&name, &account, &bic, address);
+        let details = Details { payee, memo, reference: squeeze(&quoted) };
         let payer = resolve(&payer).map_err(|why| locate(&source.to_string(), record.row, why))?;
         let reference = references::of_payout(mirror, &id);
         let terms = Terms::new(id, payer.to_string(), amount);
-        rows.push(Row { number: record.row, payer, reference, other_readings, terms, details });
+        rows.push(Row {
+            number: record.row,
+            payer,
+            reference,
+            other_readings,
+            terms,
+            details,
+            integrity,
+        });
         Ok(())
     })?;
     if rows.is_empty() {

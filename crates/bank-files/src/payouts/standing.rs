@@ -23,6 +23,8 @@ pub(crate) struct Standing {
     /// The items that have claimed it.
     debited_by: Option<String>,
     pub(crate) returned_by: Option<String>,
+    /// What a status report has left open, as long as it is held.
+    pub(crate) query: Option<String>,
 }
 
 /// What one or more requests came to.
@@ -58,6 +60,10 @@ impl From<Outcome> for Progress {
 /// The bookmark that names a payout's debit or return, by the sign of the entry's amount.
 fn claim_name(reference: &str, amount: i128) -> String {
     format!("{reference}/{}", if amount < 0 { "debit" } else { "return" })
+}
+
+fn query_name(reference: &str) -> String {
+    format!("{reference}/query")
 }
 
 /// Records that an item has paid a payout which the cluster has lost.
@@ -106,7 +112,12 @@ impl Standing {
     ) -> Result<Self, Failure> {
         let created = Day::parse(&order.created).map_err(|_| damaged(&payout.order))?;
         let hold = mirror.cluster.hold(&payout.hold).await?;
+        let query = match hold.state {
+            HoldState::Active => mirror.get(&query_name(&payout.reference)).await?,
+            _ => None,
+        };
         Ok(Self {
+            query,
             payee: payout.terms.details(&hold).map(|it| it.payee),
             // The time of creation is in UTC, and the bank's day may be the one before.
             earliest: order.date.min(created.plus(-1)),
@@ -209,15 +220,20 @@ impl Standing {
         &self,
         mirror: &Mirror,
         verdict: Verdict,
+        code: &str,
         day: Day,
     ) -> Result<Progress, Failure> {
         let blocked = |why: &str| Ok(self.explained(Progress::blocked(why)));
         match (verdict, self.state()) {
             (Verdict::Settled, "held") => self.post(mirror, day).await,
             (Verdict::Rejected, "held") => self.release(mirror).await,
-            (Verdict::Duplicate, "held") => blocked(
-                "the bank may have rejected only a second copy, so it stays held; do not pay it under a new id",
-            ),
+            (Verdict::Unclear(why), "held") => {
+                let why = format!(
+                    "{why}, so it stays held; ask the bank, and do not pay it under a new id"
+                );
+                mirror.put(&query_name(self.reference()), &format!("{why} ({code})")).await?;
+                blocked(&why)
+            }
             (Verdict::Rejected, "paid") => {
                 blocked("rejected after it was paid; the money returns when a statement shows it")
             }

@@ -1,5 +1,7 @@
 //! The reconciliation proper: what is booked and what is listed must add up to the bank's latest closing balance.
 
+use std::collections::HashSet;
+
 use super::books::{self, Books};
 use super::chain::cuts;
 use super::report::Closing;
@@ -52,17 +54,28 @@ impl<'a> Balance<'a> {
         Some(Self { known, books, head: (day, closing), unexplained: expected - closing })
     }
 
-    /// How much rules may credit before the mirror passes the bank's balance.
-    pub(super) fn room(&self) -> i128 {
+    /// How much may be credited before customers could spend more than the bank's balance. The debits in `decided` are
+    /// about to be booked.
+    pub(super) fn room(&self, decided: &HashSet<&str>) -> i128 {
         let (day, _) = self.head;
-        let open = unbooked(self.known).filter(|it| it.amount > 0 && it.movement.days.0 <= day);
-        let open = open.filter(|it| !self.known.decisions.contains_key(it.id));
         let excess = self.unexplained + self.strays_until(day);
         if excess > 0 && self.unexplained > 0 {
             // The files say more than the balance allows, and not which entry is too much.
             return 0;
         }
-        open.map(|it| it.amount).sum::<i128>() - excess
+        let (mut credits, mut debits) = (0, 0);
+        for it in
+            unbooked(self.known).filter(|it| it.movement.days.0 <= day && !decided.contains(it.id))
+        {
+            if it.amount < 0 {
+                debits -= it.amount;
+            } else if !self.known.decisions.contains_key(it.id) {
+                credits += it.amount;
+            }
+        }
+        // Nobody can spend the money of an open payout.
+        let payouts = self.books.payouts.values().filter(|it| it.is_open() || it.is_held());
+        credits - excess - (debits - payouts.map(|it| it.amount()).sum::<i128>()).max(0)
     }
 
     /// Compares with an earlier closing balance, or with the latest.

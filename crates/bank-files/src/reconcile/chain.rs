@@ -70,12 +70,22 @@ pub(super) struct Chain<'a> {
     linked: HashSet<Mark>,
     overlaps: HashMap<Mark, Vec<Overlap>>,
     nestings: HashMap<(Mark, Days), bool>,
+    /// For each known statement, the first cut at which it has the new one's opening balance, and the reverse.
+    openings: HashMap<Mark, (Option<usize>, Option<usize>)>,
 }
 
 impl<'a> Chain<'a> {
     pub(super) fn around(known: &'a Known, new: &'a Stretch) -> Self {
-        let (overlaps, nestings) = (HashMap::new(), HashMap::new());
-        Self { known, new, cuts: cuts(new), linked: linked(known, new), overlaps, nestings }
+        let (overlaps, nestings, openings) = Default::default();
+        Self {
+            known,
+            new,
+            cuts: cuts(new),
+            linked: linked(known, new),
+            overlaps,
+            nestings,
+            openings,
+        }
     }
 
     pub(super) fn place(&mut self, movement: &Movement) -> Place {
@@ -109,6 +119,20 @@ impl<'a> Chain<'a> {
         }
     }
 
+    /// The first of the new statement's entries that the balances would allow to be this movement, booked again under
+    /// another day. They rule that out if neither statement opens with a balance from before it in the other.
+    pub(super) fn first_repeat(&mut self, movement: &Movement) -> Option<usize> {
+        let Origin::Statement { stretch, step, .. } = movement.origin else { return None };
+        let old = self.known.stretches.get(&stretch).filter(|it| it.opening.is_some());
+        let Some(old) = old.filter(|_| self.new.opening.is_some()) else { return Some(0) };
+        let (in_old, in_new) = *self.openings.entry(stretch).or_insert_with(|| {
+            let position =
+                |cuts: &[Cut], opening| cuts.iter().position(|it| Some(it.balance) == opening);
+            (position(&cuts(old), self.new.opening), position(&self.cuts, old.opening))
+        });
+        if in_old.is_some_and(|it| it <= step) { Some(0) } else { in_new }
+    }
+
     fn overlaps_with(&self, old: &Stretch) -> Vec<Overlap> {
         let (theirs, ours) = (cuts(old), &self.cuts);
         let (m, n) = (old.steps.len(), self.new.steps.len());
@@ -130,16 +154,6 @@ impl<'a> Chain<'a> {
         };
         if all.iter().any(is_plausible) {
             all.retain(is_plausible);
-        }
-        // A statement that ends where it began follows itself, too.
-        let is_whole = |it: &Overlap| it.old == (0..m) && it.new == (0..n);
-        let is_next = old.format == self.new.format && old.number != self.new.number;
-        if old.opening == old.closing()
-            && old.days.1 == self.new.days.1
-            && !is_next
-            && all.iter().any(is_whole)
-        {
-            all.retain(is_whole);
         }
         all.iter_mut().for_each(|it| it.new = whole_days(self.new, &it.new));
         all

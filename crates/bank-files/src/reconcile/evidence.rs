@@ -1,9 +1,9 @@
 //! Finds the payouts that an entry pays or returns.
 //!
-//! A reference is evidence. Without one, the amount must fit in exactly one way, the entry must bear that out, and no other
-//! entry may fit. A debit that an open payout could explain is left to no rule.
+//! Proof is a payout's reference together with its amount. An amount alone only proposes. A debit that an open payout could
+//! explain is left to no rule.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use super::identity::CANDIDATES_MAX;
 use super::plan::{Open, Planner, Verdict};
@@ -12,12 +12,10 @@ use super::rules::{Rules, Ruling};
 use crate::payouts::{Standing, references_in, references_of_our_form};
 use crate::register::{Share, Target, Unknown};
 use crate::statement::{Entry, Nature};
-use crate::text::{are_other_accounts, squeeze};
+use crate::text::are_other_accounts;
 
 /// How long after its execution date a payout is recognised without a reference.
 pub(super) const RETURN_DAYS_MAX: i16 = 14;
-/// Bounds the search for the payouts that add up to a debit. Beyond it, there may be several ways.
-const SUMS_MAX: usize = 100_000;
 
 /// Whether the entry is of a kind that can pay or return a payout.
 pub(super) const fn may_be_payout(entry: &Entry) -> bool {
@@ -46,21 +44,27 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
             let shares = explain(rules, entry, &free(orders)).filter(|_| !is_one)?;
             (own.is_empty() || shares.len() > 1).then_some(shares)
         });
-        if let Some(shares) = shares {
-            let paid = shares.iter().filter_map(|it| match &it.target {
-                Target::Payout(reference) => books.payouts.get(reference),
-                _ => None,
-            });
-            // Booking the return would book the debit too, on the wrong day.
-            if item.amount > 0 && paid.clone().any(Standing::is_held) {
-                let doubt = Doubt::new(Kind::Different, "it returns a payout whose debit no statement has shown");
-                return Some(Verdict::Doubt(doubt.among(paid.map(Standing::reference))));
+        let is_drawn = matches!(entry.nature, Nature::Collection | Nature::Charge);
+        match shares {
+            Some(shares) if !is_drawn && (item.amount > 0 || !entry.is_return) => {
+                let paid = shares.iter().filter_map(|it| match &it.target {
+                    Target::Payout(reference) => books.payouts.get(reference),
+                    _ => None,
+                });
+                let names: Vec<_> = paid.clone().map(Standing::reference).collect();
+                // Booking the return would book the debit too, on the wrong day.
+                if item.amount > 0 && paid.clone().any(Standing::is_held) {
+                    let doubt = Doubt::new(Kind::Different, "it returns a payout whose debit no statement has shown");
+                    return Some(Verdict::Doubt(doubt.among(names)));
+                }
+                taken.extend(names.iter().map(|it| (*it, item.amount > 0)));
+                return Some(match rules.caveat(entry) {
+                    Some(why) => Verdict::Is(shares).proposed(why, names),
+                    None => Verdict::Is(shares),
+                });
             }
-            taken.extend(paid.map(|it| (it.reference(), item.amount > 0)));
-            return Some(Verdict::Is(shares));
-        }
-        if matches!(entry.nature, Nature::Collection | Nature::Charge) {
-            return None;
+            None if is_drawn => return None,
+            _ => {}
         }
         // Another business that uses paycore sends its wires with such references, too.
         let mut lost = if may_be_payout(entry) { references_of_our_form(entry) } else { Vec::new() };
@@ -73,7 +77,7 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
         }
         let first = named.first()?;
         let total = currency.display(books.named(first).iter().map(|it| it.amount()).sum());
-        let why = format!("{first} is for {total}: the amount differs, another entry has settled it, or a pain.002 is missing");
+        let why = format!("{first} is for {total}: the amount or the code differs, another entry has settled it, or a pain.002 is missing");
         Some(Verdict::Doubt(Doubt::new(Kind::Different, why).among(free(&named).iter().map(|it| it.reference()))))
     });
     planner.plan.unknown = unknown;
@@ -81,35 +85,34 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
 
 /// The named payouts that make up the entry, with its itemised charges.
 fn explain(rules: &Rules<'_>, entry: &Entry, named: &[&Standing]) -> Option<Vec<Share>> {
-    let amount = entry.amount;
-    // Banks take their charges out of a return.
-    if let [only] = named
-        && (1..=only.amount()).contains(&amount)
-    {
-        return Some(vec![Share { amount, target: Target::Payout(only.reference().to_owned()) }]);
-    }
+    let Entry { amount, charges, .. } = *entry;
     let exactly = |amount: i128| {
         // A bank either debits an order without its rejected payments, or credits them back.
-        let choices: [&dyn Fn(&Standing) -> bool; 2] =
-            [&|_| true, &|it| it.is_released() == (amount > 0)];
-        let chosen =
-            choices.map(|choice| named.iter().copied().filter(|it| choice(it)).collect::<Vec<_>>());
-        let whole = chosen.into_iter().find(|it| !it.is_empty() && sum(it) == amount.abs());
-        let alone = || match named
-            .iter()
-            .copied()
-            .filter(|it| it.amount() == amount.abs())
-            .collect::<Vec<_>>()
-        {
-            only if only.len() == 1 && ways_to_make(amount, named) == 1 => Some(only),
-            _ => None,
+        let rest = named.iter().copied().filter(|it| it.is_released() == (amount > 0));
+        let whole = [named.to_vec(), rest.collect()]
+            .into_iter()
+            .find(|it| !it.is_empty() && sum(it) == amount.abs());
+        let alone = || {
+            let small: Vec<_> = named.iter().copied().filter(|it| it.amount() <= -amount).collect();
+            let equal = small.iter().copied().filter(|it| it.amount() == -amount);
+            let equal: Vec<_> = equal.filter(|it| !pays_another(entry, it)).collect();
+            // Smaller payouts may add up to the same amount.
+            let is_single = !entry.party_account.is_empty() || sum(&small) < -2 * amount;
+            (equal.len() == 1 && is_single).then_some(equal)
         };
         Some(shares(&whole.or_else(alone)?, amount.signum()))
     };
     exactly(amount).or_else(|| {
-        let mut shares = exactly(amount - entry.charges).filter(|_| entry.charges != 0)?;
-        let account = rules.ruling_for_charges(entry.charges).account()?;
-        shares.push(Share { amount: entry.charges, target: Target::Account(account.to_string()) });
+        let mut shares =
+            exactly(amount - charges).filter(|_| (amount - charges).signum() == amount.signum())?;
+        if let ([only], 1..) = (&mut shares[..], amount) {
+            // The payer bears the charges of a return.
+            only.amount = amount;
+        } else if let Ruling::Proven(account) = rules.ruling(&Entry::of_charges(charges)) {
+            shares.push(Share { amount: charges, target: Target::Account(account.to_string()) });
+        } else {
+            return None;
+        }
         Some(shares)
     })
 }
@@ -117,158 +120,71 @@ fn explain(rules: &Rules<'_>, entry: &Entry, named: &[&Standing]) -> Option<Vec<
 pub(super) fn by_amount(planner: &mut Planner<'_>) {
     let books = planner.books;
     let fits = planner.open.iter().map(|open| {
-        let all = books.payouts.values();
-        let possible: Vec<_> = all.filter(|it| is_possible(open, it)).collect();
-        (!possible.is_empty()).then(|| Fit::of(open, &possible, &books.orders)).flatten()
+        let possible: Vec<_> = books.payouts.values().filter(|it| is_possible(open, it)).collect();
+        (only_fit(open, &possible), possible)
     });
     let fits: Vec<_> = fits.collect();
     let mut wanted = HashMap::<_, usize>::new();
-    for (fit, open) in fits.iter().zip(&planner.open) {
-        for it in fit.iter().filter(|fit| fit.adds_up).flat_map(|fit| &fit.candidates) {
+    for ((fit, _), open) in fits.iter().zip(&planner.open) {
+        for it in fit.iter().flatten() {
             *wanted.entry((it.reference(), open.item.amount > 0)).or_default() += 1;
         }
     }
     let mut fits = fits.into_iter();
     planner.step(|Open { item, .. }| {
-        let Fit { candidates, is_certain, .. } = fits.next()??;
-        if is_certain
-            && candidates
-                .iter()
-                .all(|it| wanted.get(&(it.reference(), item.amount > 0)) == Some(&1))
-        {
-            return Some(Verdict::Is(shares(&candidates, item.amount.signum())));
+        let (fit, possible) = fits.next().filter(|(_, possible)| !possible.is_empty())?;
+        let is_unrivalled =
+            |it: &&Standing| wanted.get(&(it.reference(), item.amount > 0)) == Some(&1);
+        if let Some(fit) = fit.filter(|fit| fit.iter().all(is_unrivalled)) {
+            let why = "it has no reference, and only the amount fits";
+            return Some(
+                Verdict::Is(shares(&fit, item.amount.signum())).proposed(why, names(&fit)),
+            );
         }
         let why =
             if item.amount < 0 { "it may pay open payouts" } else { "it may return a payout" };
-        let orders: BTreeSet<_> = candidates.iter().map(|it| it.payout.order.as_str()).collect();
-        let doubt = Doubt::new(Kind::Ambiguous, why);
-        Some(Verdict::Doubt(if candidates.len() > CANDIDATES_MAX {
-            doubt.among(orders)
-        } else {
-            doubt.among(candidates.iter().map(|it| it.reference()))
-        }))
+        Some(Verdict::Doubt(Doubt::new(Kind::Ambiguous, why).among(names(&possible))))
     });
 }
 
 /// Whether nothing rules out that the item pays or returns the payout.
 fn is_possible(Open { item, entry, .. }: &Open<'_>, it: &Standing) -> bool {
     let days = item.movement.days;
-    let is_recent = days.0 <= it.due.plus(RETURN_DAYS_MAX);
+    let is_like = days.0 <= it.due.plus(RETURN_DAYS_MAX) && it.amount() == item.amount.abs();
     it.is_free_for(item.id, item.amount)
         && days.1 >= it.earliest
-        && if item.amount < 0 { is_recent || !it.is_released() } else { is_recent }
+        && (is_like || !it.is_released() && it.amount() <= -item.amount)
         && entry.map_or(item.amount < 0, |entry| {
-            let is_to_another = it
-                .payee
-                .as_ref()
-                .is_some_and(|it| are_other_accounts(&entry.party_account, &it.account));
-            may_be_payout(entry)
-                && (!is_to_another || item.amount > 0 || entry.nature == Nature::Batch)
+            may_be_payout(entry) && (item.amount > 0 || !pays_another(entry, it))
         })
 }
 
-struct Fit<'a> {
-    candidates: Vec<&'a Standing>,
-    /// Some of the candidates make up the amount exactly.
-    adds_up: bool,
-    /// All do, and the entry bears it out.
-    is_certain: bool,
+fn pays_another(entry: &Entry, payout: &Standing) -> bool {
+    payout.payee.as_ref().is_some_and(|it| are_other_accounts(&entry.party_account, &it.account))
 }
 
-impl<'a> Fit<'a> {
-    /// `None` if the payouts cannot explain the item.
-    fn of(
-        Open { item, entry, ruling }: &Open<'_>,
-        possible: &[&'a Standing],
-        orders: &BTreeMap<String, Vec<String>>,
-    ) -> Option<Self> {
-        let amount = item.amount.abs();
-        let small: Vec<_> = possible.iter().copied().filter(|it| it.amount() <= amount).collect();
-        let ways = ways_to_make(amount, &small);
-        if ways == 0 {
-            // The bank may have added charges without saying so.
-            let is_anonymous =
-                entry.is_some_and(|it| !has_reference(it)) && !matches!(ruling, Ruling::Named(_));
-            let held = small.into_iter().filter(|it| !it.is_released());
-            let candidates: Vec<_> = held
-                .filter(|it| is_anonymous || entry.is_some_and(|entry| names_payee(entry, it)))
-                .collect();
-            let is_open = item.amount < 0 && !candidates.is_empty();
-            return is_open.then_some(Self { candidates, adds_up: false, is_certain: false });
-        }
-        let of_order = |order: &String| {
-            small
-                .iter()
-                .copied()
-                .filter(|it| it.payout.order == *order && !it.is_released())
-                .collect()
-        };
-        let units = small.iter().map(|it| vec![*it]).chain(orders.keys().map(of_order));
-        let unit = units.into_iter().find(|it| sum(it) == amount).filter(|_| ways == 1);
-        let is_certain = entry.zip(unit.as_ref()).is_some_and(|(entry, unit)| {
-            let is_recent =
-                unit.iter().all(|it| item.movement.days.0 <= it.due.plus(RETURN_DAYS_MAX));
-            let is_borne_out = match unit[..] {
-                [only] => names_payee(entry, only),
-                _ => speaks_of_batch(entry),
-            };
-            // A blank debit may be anything, and a post cannot be undone if the bank then rejects the payout. So it
-            // only confirms what the bank has reported as paid, which moves no money.
-            let is_paid = item.amount < 0 && unit.iter().all(|it| it.paid_ahead() == it.amount());
-            is_recent
-                && (is_borne_out || is_blank(entry) && is_paid)
-                && !has_reference(entry)
-                && !matches!(ruling, Ruling::Named(_))
-                && unit
-                    .iter()
-                    .all(|it| if item.amount > 0 { !it.is_held() } else { !it.is_released() })
-        });
-        Some(Self { candidates: unit.unwrap_or(small), adds_up: true, is_certain })
+/// The one payout, or the one order, that has the amount of an entry without a reference.
+fn only_fit<'a>(open: &Open<'_>, possible: &[&'a Standing]) -> Option<Vec<&'a Standing>> {
+    open.entry.filter(|it| it.end_to_end.is_empty() && it.quoted_reference.is_empty())?;
+    let is_due =
+        |it: &&Standing| if open.item.amount > 0 { !it.is_held() } else { !it.is_released() };
+    let (mut orders, mut units) = (HashMap::<_, Vec<_>>::new(), Vec::new());
+    for it in possible.iter().copied().filter(is_due) {
+        orders.entry(&it.payout.order).or_default().push(it);
+        units.push(vec![it]);
     }
+    units.extend(orders.into_values().filter(|it| it.len() > 1));
+    units.retain(|it| sum(it) == open.item.amount.abs());
+    units.pop().filter(|_| units.is_empty())
 }
 
-const fn has_reference(entry: &Entry) -> bool {
-    !entry.end_to_end.is_empty() || !entry.quoted_reference.is_empty()
-}
-
-const fn is_blank(entry: &Entry) -> bool {
-    entry.text.is_empty() && entry.party.is_empty() && entry.party_account.is_empty()
-}
-
-fn speaks_of_batch(entry: &Entry) -> bool {
-    let text = entry.text.to_lowercase();
-    entry.nature == Nature::Batch || ["batch", "bulk", "sammler"].iter().any(|it| text.contains(it))
-}
-
-fn names_payee(entry: &Entry, payout: &Standing) -> bool {
-    payout.payee.as_ref().is_some_and(|payee| match entry.party_account.as_str() {
-        "" => {
-            squeeze(&entry.text).contains(&payee.account)
-                || squeeze(&entry.party) == squeeze(&payee.name)
-        }
-        account => !are_other_accounts(account, &payee.account),
-    })
-}
-
-/// How many sets of the payouts add up to an amount: 0, 1, or 2 for several.
-fn ways_to_make(amount: i128, payouts: &[&Standing]) -> u8 {
-    let (amount, mut ways) = (amount.abs(), HashMap::from([(0, 1_u8)]));
-    if sum(payouts) <= amount {
-        return u8::from(sum(payouts) == amount);
-    }
-    let mut work = 0;
-    for it in payouts {
-        let next: Vec<_> = ways.iter().map(|(sum, count)| (sum + it.amount(), *count)).collect();
-        for (sum, count) in next.into_iter().filter(|(sum, _)| *sum <= amount) {
-            let total = ways.entry(sum).or_default();
-            *total = (*total + count).min(2);
-        }
-        work += ways.len();
-        if work > SUMS_MAX {
-            return 2;
-        }
-    }
-    ways.get(&amount).copied().unwrap_or(0)
+/// The payouts' references or, if they are too many to show, those of their orders.
+fn names<'a>(payouts: &[&'a Standing]) -> BTreeSet<&'a str> {
+    let is_few = payouts.len() <= CANDIDATES_MAX;
+    payouts
+        .iter()
+        .map(|it| if is_few { it.reference() } else { it.payout.order.as_str() })
+        .collect()
 }
 
 fn sum(payouts: &[&Standing]) -> i128 {

@@ -10,11 +10,15 @@ use super::report::{Doubt, Finding, Kind};
 use super::{balance, gaps, restore};
 use crate::day::Day;
 use crate::mirror::Mirror;
+use crate::payouts::Standing;
 use crate::register::{Item, Register};
 use crate::text::{clip, tidy};
 
 /// A payout that the bank has not shown this long after its day is overdue. That covers a weekend and two holidays.
 pub(super) const OVERDUE_DAYS: i16 = 7;
+
+/// Enough for a reference, a sender and a SEPA payment's whole text.
+const ABOUT_BYTES_MAX: usize = 400;
 
 pub(super) struct Lister<'a> {
     pub(super) mirror: &'a Mirror,
@@ -62,15 +66,7 @@ impl Lister<'_> {
             add(it.movement.date, is_due.then(|| Kind::OnlyInBooks.about(it.id, it.amount, why)));
         }
         for it in self.books.payouts.values().filter(|it| it.is_open()) {
-            let (due, id) = (it.due.plus(OVERDUE_DAYS), &it.payout.terms.id);
-            let finding = if it.paid_ahead() == 0 {
-                (due < today).then(|| (Kind::Overdue, format!("the bank has not paid payout {id}")))
-            } else {
-                (Some(due) < stated).then(|| {
-                    (Kind::OnlyInBooks, format!("payout {id} is posted, and no statement has it"))
-                })
-            };
-            let finding = finding.map(|(kind, why)| kind.about(it.reference(), -it.amount(), why));
+            let finding = self.about_payout(it, stated);
             add(
                 it.earliest,
                 finding.map(|finding| Finding { date: Some(it.due.to_string()), ..finding }),
@@ -93,22 +89,39 @@ impl Lister<'_> {
         (findings, open_since)
     }
 
+    /// `stated` is the last day that a statement covers.
+    fn about_payout(&self, it: &Standing, stated: Option<Day>) -> Option<Finding> {
+        let (due, id) = (it.due.plus(OVERDUE_DAYS), &it.payout.terms.id);
+        let (kind, why) = if it.paid_ahead() != 0 {
+            (Some(due) < stated).then(|| {
+                (Kind::OnlyInBooks, format!("payout {id} is posted, and no statement has it"))
+            })?
+        } else if let Some(query) = &it.query {
+            (Kind::Different, format!("payout {id}: {query}"))
+        } else {
+            (due < self.mirror.today())
+                .then(|| (Kind::Overdue, format!("the bank has not paid payout {id}")))?
+        };
+        Some(kind.about(it.reference(), -it.amount(), why))
+    }
+
     fn about(&self, item: &Item<'_>, doubt: &Doubt) -> Finding {
         let description = self.descriptions.best.get(item.id);
         let about = description.map(|Description { entry, .. }| {
             tidy(&format!(
-                "{} {} {}",
+                "{} {} {} {}",
                 entry.references().next().unwrap_or_default(),
                 entry.party,
+                entry.party_account,
                 entry.text
             ))
         });
         let detail = match about.filter(|it| !it.is_empty()) {
-            Some(about) => format!("{} ({})", doubt.why, clip(&about, 200)),
+            Some(about) => format!("{} ({})", doubt.why, clip(&about, ABOUT_BYTES_MAX)),
             None => doubt.why.clone(),
         };
         Finding {
-            source: description.map(|it| format!("{}, line {}", it.file, it.entry.line)),
+            source: description.map(Description::source),
             candidates: doubt.candidates.clone(),
             ..doubt.kind.about(item.id, item.amount, detail)
         }

@@ -2,13 +2,14 @@
 //!
 //! The chain says which known movements the statement has, or may have. Each must be found among its entries before any
 //! other entry of that day counts as new. Looks only choose among entries of one amount. An entry that may still be a known
-//! movement gets that as its rival, and waits for a person.
+//! movement gets that as its rival, and waits for a person. So does one that `repeats` finds under another day.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::ops::Range;
 
 use super::batches;
 use super::chain::{Chain, Place};
+use super::repeats::Repeats;
 use crate::day::{Day, Days};
 use crate::register::{Known, Looks, Mark, Movement, Origin, Record, Step, Stretch};
 use crate::statement::{Entry, Format, Statement};
@@ -24,6 +25,12 @@ pub(super) struct Description<'a> {
     pub(super) entry: &'a Entry,
 }
 
+impl Description<'_> {
+    pub(super) fn source(&self) -> String {
+        format!("{}, line {}", self.file, self.entry.line)
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Descriptions<'a> {
     /// The most detailed description of each item in a run's files.
@@ -34,7 +41,9 @@ pub(super) struct Descriptions<'a> {
 
 impl<'a> Descriptions<'a> {
     pub(super) fn offer(&mut self, item: &str, new: Description<'a>) {
-        let rank = |it: &Description<'_>| (it.format != Format::Mt940, it.entry.text.len());
+        let rank = |it: &Description<'_>| {
+            (it.entry.contradiction.is_none(), it.format != Format::Mt940, it.entry.text.len())
+        };
         let best = self.best.entry(item.to_owned()).or_insert(new);
         if rank(&new) > rank(best) {
             *best = new;
@@ -53,19 +62,38 @@ pub(super) fn identify<'a>(
     descriptions: &mut Descriptions<'a>,
 ) {
     let Some((stretch, lines)) = read(statement) else { return };
-    let (fates, counted) = Pairing::new(known, &stretch, &lines).fates();
+    let mut chain = Chain::around(known, &stretch);
+    let (mut fates, counted) = Pairing::new(known, &mut chain, &stretch, &lines).fates();
+    let same = fates.iter().filter_map(|it| if let Fate::Same(id) = it { Some(id) } else { None });
+    let found: HashSet<_> = same.chain(&counted).cloned().collect();
+    if fates.iter().any(|it| matches!(it, Fate::New { .. })) {
+        let is_numbered = lines.iter().all(|it| it.looks.bank_reference.is_some());
+        let repeats = Repeats::new(known, &mut chain, &stretch, &found, is_numbered);
+        for (at, (line, fate)) in lines.iter().zip(&mut fates).enumerate() {
+            if let Fate::New { rivals } = fate
+                && rivals.is_empty()
+            {
+                rivals.extend(
+                    repeats.of(at, line.entry.amount, line.days, &line.looks).take(CANDIDATES_MAX),
+                );
+            }
+        }
+    }
     descriptions.counted.extend(counted);
     if !known.stretches.contains_key(&stretch.id) {
         known.add(Record::Stated(stretch.clone()));
     }
-    let mut serials = HashMap::new();
+    let (mut serials, mut firsts) = (HashMap::new(), HashMap::new());
     for (step, (Line { entry, date, days, looks }, fate)) in
         lines.into_iter().zip(fates).enumerate()
     {
+        let twin = (entry.amount, looks.bank_reference.or(looks.print));
         let id = match fate {
             Fate::Same(id) => id,
             Fate::Counted => continue,
-            Fate::New { rivals } => {
+            Fate::New { mut rivals } => {
+                // Without balances, nothing shows that a file's equal entries are two.
+                rivals.extend(firsts.get(&twin).filter(|_| stretch.opening.is_none()).cloned());
                 let id = known.next_id(date, &mut serials);
                 let origin = Origin::Statement { stretch: stretch.id, step, rivals };
                 let amount = entry.amount;
@@ -80,6 +108,7 @@ pub(super) fn identify<'a>(
                 id
             }
         };
+        firsts.entry(twin).or_insert_with(|| id.clone());
         let description = Description { file, format: statement.format, entry };
         batches::describe(known, &id, description, descriptions);
     }
@@ -139,9 +168,13 @@ struct Pairing<'a> {
 }
 
 impl<'a> Pairing<'a> {
-    fn new(known: &'a Known, stretch: &'a Stretch, lines: &'a [Line<'a>]) -> Self {
-        let (mut chain, mut fates) = (Chain::around(known, stretch), vec![None; lines.len()]);
-        let mut others = Vec::new();
+    fn new(
+        known: &'a Known,
+        chain: &mut Chain<'_>,
+        stretch: &Stretch,
+        lines: &'a [Line<'a>],
+    ) -> Self {
+        let (mut fates, mut others) = (vec![None; lines.len()], Vec::new());
         for movement in known.movements.values().filter(|it| it.days.meet(stretch.days)) {
             match movement.origin {
                 Origin::Statement { stretch: own, step, .. } if own == stretch.id => {
@@ -193,16 +226,9 @@ impl<'a> Pairing<'a> {
 
     fn account_for_sought(&mut self) {
         for is_by_day in [true, false] {
-            // Where the balances allow a second, equal entry, only an entry that names its sender shows that it is the first.
-            self.pair(is_by_day, |looks, place| {
-                looks.print.filter(|_| *place != Place::Either || looks.is_single)
-            });
-            self.pair(is_by_day, |looks, place| {
-                looks.text.filter(|_| matches!(place, Place::Inside(_)))
-            });
-            self.pair(is_by_day, |looks, place| {
-                looks.reference.filter(|_| looks.is_single || matches!(place, Place::Inside(_)))
-            });
+            self.pair(is_by_day, |it| it.print);
+            self.pair(is_by_day, |it| it.text);
+            self.pair(is_by_day, |it| it.reference);
         }
         for is_by_day in [true, false] {
             self.add_up(is_by_day);
@@ -216,13 +242,13 @@ impl<'a> Pairing<'a> {
     }
 
     /// Pairs the entries and movements that have one amount and one mark.
-    fn pair(&mut self, is_by_day: bool, mark: impl Fn(&Looks, &Place) -> Option<Mark>) {
+    fn pair(&mut self, is_by_day: bool, mark: fn(&Looks) -> Option<Mark>) {
         if self.sought.is_empty() {
             return;
         }
         let mut entries = HashMap::<_, VecDeque<_>>::new();
         for (at, line) in self.unpaired() {
-            if let Some(mark) = mark(&line.looks, &Place::Inside(0..0)) {
+            if let Some(mark) = mark(&line.looks) {
                 entries
                     .entry((line.entry.amount, mark, is_by_day.then_some(line.date)))
                     .or_default()
@@ -233,9 +259,14 @@ impl<'a> Pairing<'a> {
             let fits = |(at, line): &(usize, &Line<'_>)| {
                 line.days.meet(it.days)
                     && !line.looks.contradict(&it.looks)
-                    && !matches!(place, Place::Inside(range) if !range.contains(at))
+                    && match place {
+                        Place::Inside(range) => range.contains(at),
+                        // Where the balances allow a second, equal entry, only the bank can say that it is the first.
+                        Place::Either if !it.looks.is_single => false,
+                        _ => line.looks.share_bank_reference(&it.looks),
+                    }
             };
-            let alike = mark(&it.looks, place)
+            let alike = mark(&it.looks)
                 .and_then(|mark| entries.get_mut(&(it.amount, mark, is_by_day.then_some(it.date))));
             let found = alike.and_then(|alike| alike.remove(alike.iter().position(fits)?));
             let fate = found.and_then(|(at, _)| self.fates.get_mut(at));

@@ -1,15 +1,14 @@
-//! Reconciles the mirror with the bank's files. Only certainty moves money:
+//! Reconciles the mirror with the bank's files. An entry is listed unless it proves what it is:
 //!
-//! 1. The statement is the truth, and its balance is a limit (`balance`).
-//! 2. An entry is its place in the chain of statements (`chain`, `identity`, `batches`). A notification books early only
-//!    what its statement will be recognised by (`notifications`).
-//! 3. A payout ends only on evidence about that payout (`evidence`, `statuses`, `restore`).
-//! 4. A rule matches the sender's own words, and books only what that sender sent (`rules`).
-//! 5. Doubt is listed with its candidates (`findings`), and one command settles it (`settle`).
+//! 1. Free text proposes, and never proves (`rules`, `senders`, `proposals`).
+//! 2. What is not understood is listed (`Rules::caveat`, `statuses`).
+//! 3. What may be a repeat is listed, unless the balances decide it (`chain`, `identity`, `repeats`, `batches`,
+//!    `notifications`). The bank's balance bounds what customers can spend (`balance`, `reversals`).
+//! 4. A payout ends only on proof about that payout (`evidence`, `statuses`, `restore`).
 //!
 //! `books` reads the mirror and the payouts. `plan` decides from that without IO, with the help of `postings` for what the
 //! books have already. Its decisions are committed to the register before `booking` moves any money. `run` repeats these
-//! steps until nothing more is certain.
+//! steps until nothing more is proven. `findings` lists the rest, and `settle` takes a person's answer.
 
 mod balance;
 mod batches;
@@ -23,13 +22,18 @@ mod identity;
 mod notifications;
 mod plan;
 mod postings;
+mod proposals;
+mod repeats;
 mod report;
 mod restore;
+mod reversals;
 mod rules;
 mod run;
+mod senders;
 mod settle;
 mod statuses;
 
-pub use report::Report;
+pub use proposals::Acceptance;
+pub use report::{Kind, Report};
 pub use run::reconcile;
 pub use settle::{Answer, settle};

@@ -1,8 +1,7 @@
 //! Books a notified wire ahead of its statement, and finds it again there.
 //!
-//! A notification has no place in the chain. So a wire is booked early only if it has its sender's reference or is in a
-//! batch with the bank's, a rule surely names its account, and nothing that is known may be the same wire. All else waits,
-//! which costs nothing but time: the statement will have it.
+//! A notification has no place in the chain. So a wire is booked early only if its account is proven, and nothing that is
+//! known may be the same wire. All else waits, which costs nothing but time: the statement will have it.
 
 use std::collections::{HashMap, HashSet};
 
@@ -14,13 +13,14 @@ use super::identity::{CANDIDATES_MAX, Description, Descriptions};
 use super::plan::{Open, Planner, Verdict};
 use super::report::{Doubt, Kind};
 use super::rules::{Rules, Ruling};
-use crate::day::{Day, Days};
+use crate::day::Day;
 use crate::payouts::references_in;
 use crate::register::{Item, Known, Looks, Mark, Movement, Origin, Record, Share, Target};
-use crate::statement::{Entry, Nature, Statement};
+use crate::statement::{Entry, Statement};
 
 /// How far a notification and the statement may differ in a wire's day.
 pub(super) const DAYS_APART_MAX: i16 = 7;
+const WEEKEND_DAYS: i16 = 3;
 
 /// Lets a notification describe the statement's entries that it surely details.
 pub(super) fn lend_details<'a>(
@@ -52,34 +52,44 @@ pub(super) fn lend_details<'a>(
     }
 }
 
+/// An entry, or the payments of its batch.
+pub(super) fn payments(whole: &Entry) -> &[Entry] {
+    if whole.parts.is_empty() { std::slice::from_ref(whole) } else { &whole.parts }
+}
+
 /// Decides what may be booked early. Returns how many payments wait for their statement.
 pub(super) fn book_early<'a>(
     known: &mut Known,
     books: &Books,
     rules: &Rules<'_>,
-    (file, statement): (&'a str, &'a Statement),
+    today: Day,
+    notices: &[(&'a str, &'a Statement)],
     descriptions: &mut Descriptions<'a>,
 ) -> usize {
     let stated = known.stretches.values().map(|it| it.days.1).max();
+    let all = notices
+        .iter()
+        .flat_map(|&(file, it)| it.entries.iter().map(move |whole| (file, it.format, whole)));
+    let all = all.filter(|(.., whole)| Some(whole.date()) > stated);
     let mut seen = Seen::of(known, books);
+    // A debit may reverse a wire of its amount.
+    let debits = all.clone().flat_map(|(.., it)| payments(it)).filter(|it| it.amount < 0);
+    seen.barred.extend(debits.map(|it| -it.amount));
     let (mut serials, mut waiting) = (HashMap::new(), 0);
-    for whole in statement.entries.iter().filter(|it| Some(it.date()) > stated) {
-        let batch =
-            (!whole.parts.is_empty()).then(|| (whole.amount, Looks::of(whole, statement.format)));
-        let payments =
-            if whole.parts.is_empty() { std::slice::from_ref(whole) } else { &whole.parts };
-        for entry in payments {
+    for (file, format, whole) in all {
+        let batch = (!whole.parts.is_empty()).then(|| (whole.amount, Looks::of(whole, format)));
+        for entry in payments(whole) {
             let (amount, date) = (entry.amount, entry.date());
-            let looks = Looks::of(entry, statement.format);
+            let looks = Looks::of(entry, format);
             let looks = Looks { is_single: looks.is_single || batch.is_some(), ..looks };
-            let is_recognisable = looks.reference.is_some()
-                || batch.is_some_and(|(_, it)| it.bank_reference.is_some());
-            let target = target(books, rules, entry).filter(|_| is_recognisable);
-            let Some(target) = target.filter(|_| !seen.may_have(amount, date, &looks)) else {
-                waiting += usize::from(!seen.has(date, &looks));
+            let target = target(known, books, rules, entry).filter(|(_, account)| {
+                date <= today.plus(1) && !seen.may_have(amount, date, &looks, *account)
+            });
+            let Some((target, account)) = target else {
+                waiting += usize::from(!seen.has(amount, &looks));
                 continue;
             };
-            seen.references.entry(looks.reference).or_default().push((date, looks));
+            seen.add(amount, date, &looks, account);
             let id = known.next_id(date, &mut serials);
             let origin = Origin::Notification { batch };
             known.add(Record::Moved(Movement {
@@ -91,57 +101,56 @@ pub(super) fn book_early<'a>(
                 origin,
             }));
             known.decide_shares(&id, vec![Share { amount, target }]);
-            descriptions.offer(&id, Description { file, format: statement.format, entry });
+            descriptions.offer(&id, Description { file, format, entry });
         }
     }
     waiting
 }
 
-fn target(books: &Books, rules: &Rules<'_>, entry: &Entry) -> Option<Target> {
-    if entry.amount <= 0 || entry.nature == Nature::Batch {
-        return None;
-    }
+/// What a wire, its reversal or a returned payout is booked as, and its account unless it is a payout.
+fn target(
+    known: &Known,
+    books: &Books,
+    rules: &Rules<'_>,
+    entry: &Entry,
+) -> Option<(Target, Option<AccountId>)> {
     if let Some(reference) = references_in(entry).first() {
-        let payout = books.payouts.get(reference)?;
-        let fits =
-            payout.returned_by.is_none() && !payout.is_held() && entry.amount <= payout.amount();
-        return fits.then(|| Target::Payout(reference.clone()));
+        let payout = books.payouts.get(reference).filter(|it| it.amount() == entry.amount)?;
+        let fits = entry.is_return && payout.returned_by.is_none() && !payout.is_held();
+        return (fits && rules.caveat(entry).is_none())
+            .then(|| (Target::Payout(reference.clone()), None));
     }
-    // The statement may have a text that the notification lacks, so the fallback must be the only rule.
-    let account = match rules.ruling(entry) {
-        _ if entry.is_return => return None,
-        Ruling::Named(account) => account,
-        Ruling::Fallback(_) => rules.fallback(entry.amount, true).account()?,
-        Ruling::Unclear(_) | Ruling::Silent => return None,
+    let Ruling::Proven(account) = rules.ruling(entry) else { return None };
+    let fits = match entry.amount {
+        1.. => !entry.is_return,
+        0 => false,
+        amount => entry.is_return && known.surplus(account, -amount) > 0,
     };
-    Some(Target::Account(account.to_string()))
+    fits.then(|| (Target::Account(account.to_string()), Some(account)))
 }
 
-/// The credits that a notified wire must not repeat.
+/// What a notified payment must not repeat. A reference can show that it may, but never that it does not.
+#[derive(Default)]
 struct Seen {
-    references: HashMap<Option<Mark>, Vec<(Day, Looks)>>,
-    /// For each amount and day, whether all such credits have an end-to-end id.
-    amounts: HashMap<(i128, Day), bool>,
+    references: HashSet<(i128, Mark)>,
+    /// The amount and day of each item, and its account if it is booked to one.
+    bookings: HashSet<(i128, Day, Option<AccountId>)>,
     /// The largest credit of each day that may be a batch.
     sums: HashMap<Day, i128>,
-    strays: HashSet<i128>,
+    /// The amounts that something else may explain or undo.
+    barred: HashSet<i128>,
 }
 
 impl Seen {
     fn of(known: &Known, books: &Books) -> Self {
-        let strays = books.strays.iter().map(|it| it.amount).collect();
-        let mut seen = Self {
-            references: HashMap::new(),
-            amounts: HashMap::new(),
-            sums: HashMap::new(),
-            strays,
-        };
-        let credits = known.items().filter(|it| it.amount > 0);
-        for it in credits.filter(|it| !it.is_notified() || known.decisions.contains_key(it.id)) {
-            let date = it.movement.days.1;
-            seen.references.entry(it.looks.reference).or_default().push((date, *it.looks));
-            *seen.amounts.entry((it.amount, date)).or_insert(true) &= it.looks.is_exact;
-            if !it.looks.is_single {
+        let mut seen =
+            Self { barred: books.strays.iter().map(|it| it.amount).collect(), ..Self::default() };
+        for it in
+            known.items().filter(|it| !it.is_notified() || known.decisions.contains_key(it.id))
+        {
+            let (date, account) = (it.movement.days.1, known.account_of(it.id));
+            seen.add(it.amount, date, it.looks, account);
+            if it.looks.is_batch || !it.looks.is_single && account.is_none() {
                 let sum = seen.sums.entry(date).or_default();
                 *sum = it.amount.max(*sum);
             }
@@ -149,19 +158,28 @@ impl Seen {
         seen
     }
 
-    fn has(&self, date: Day, looks: &Looks) -> bool {
-        let mut same = self.references.get(&looks.reference).into_iter().flatten();
-        looks.reference.is_some()
-            && same.any(|(day, _)| day.distance(date) <= DAYS_APART_MAX.unsigned_abs())
+    fn add(&mut self, amount: i128, date: Day, looks: &Looks, account: Option<AccountId>) {
+        self.references.extend(Self::marks(looks).map(|it| (amount, it)));
+        self.bookings.insert((amount, date, account));
     }
 
-    fn may_have(&self, amount: i128, date: Day, looks: &Looks) -> bool {
+    fn marks(looks: &Looks) -> impl Iterator<Item = Mark> {
+        [looks.bank_reference, looks.reference.filter(|_| looks.is_exact)].into_iter().flatten()
+    }
+
+    fn has(&self, amount: i128, looks: &Looks) -> bool {
+        Self::marks(looks).any(|it| self.references.contains(&(amount, it)))
+    }
+
+    fn may_have(&self, amount: i128, date: Day, looks: &Looks, account: Option<AccountId>) -> bool {
         let near = |days: i16| (-days..=days).map(move |step| date.plus(step));
-        let mut alike = near(DAYS_APART_MAX).filter_map(|day| self.amounts.get(&(amount, day)));
-        self.has(date, looks)
-            || self.strays.contains(&amount)
-            || alike.any(|are_exact| !(*are_exact && looks.is_exact))
-            || near(3).any(|day| self.sums.get(&day).is_some_and(|sum| *sum >= amount))
+        self.has(amount, looks)
+            || self.barred.contains(&amount)
+            || near(DAYS_APART_MAX).any(|day| self.bookings.contains(&(amount, day, account)))
+            || near(WEEKEND_DAYS).any(|day| {
+                self.bookings.contains(&(amount, day, None))
+                    || self.sums.get(&day).is_some_and(|sum| (1..=*sum).contains(&amount))
+            })
     }
 }
 
@@ -177,60 +195,48 @@ impl<'a> Early<'a> {
         Self { known, all: books::notified(known), taken: HashSet::new() }
     }
 
-    pub(super) fn confirm_by_reference(&mut self, planner: &mut Planner<'a>) {
+    /// By the bank's reference or, for a returned payout, by ours.
+    pub(super) fn confirm_by_identity(&mut self, planner: &mut Planner<'a>) {
         let mut marked = HashMap::<_, Vec<_>>::new();
         for it in &self.all {
-            for mark in [it.looks.reference, it.looks.print].into_iter().flatten() {
+            let own = it.looks.reference.filter(|_| self.known.account_of(it.id).is_none());
+            for mark in [it.looks.bank_reference, own].into_iter().flatten() {
                 marked.entry((it.amount, mark)).or_default().push(*it);
             }
         }
-        // Two senders may use one reference, so the entries that a rule gives to the same customer go first.
-        for needs_rule in [true, false] {
-            planner.step(|open| {
-                if marked.is_empty() || needs_rule && !matches!(open.ruling, Ruling::Named(_)) {
-                    return None;
-                }
-                let quoted = open.entry.into_iter().flat_map(|it| it.references());
-                let marks = [open.item.looks.reference, open.item.looks.print].into_iter();
-                let marks = marks.chain(quoted.map(Mark::of_reference)).flatten();
-                let mut alike =
-                    marks.filter_map(|mark| marked.get(&(open.item.amount, mark))).flatten();
-                let found = *alike.find(|it| self.may_be(open, it))?;
-                Some(self.confirm(&[found]))
-            });
-        }
+        planner.step(|open| {
+            let entry = open.entry.filter(|_| !marked.is_empty() && !open.item.looks.is_batch)?;
+            let marks = references_in(entry).into_iter().filter_map(|it| Mark::of_reference(&it));
+            let marks = marks.chain(open.item.looks.bank_reference);
+            let mut alike =
+                marks.filter_map(|mark| marked.get(&(open.item.amount, mark))).flatten();
+            let found = *alike.find(|it| {
+                self.is_free_for(open, it)
+                    && !open.item.looks.contradict(it.looks)
+                    && !self.is_ruled_elsewhere(open, it)
+            })?;
+            Some(self.confirm(&[found]))
+        });
     }
 
     pub(super) fn confirm_or_doubt(&mut self, planner: &mut Planner<'a>) {
         self.confirm_batches(planner);
         // Equal wires of one customer are interchangeable: whichever this is, the other one is booked when it comes.
-        // That holds whatever their references, since an earlier entry without one may have taken the wrong twin.
         let mut booked = HashMap::<_, Vec<_>>::new();
-        for it in self.all.iter().filter(|it| !self.taken.contains(it.id)) {
-            booked.entry((it.amount, self.account_of(it))).or_default().push(*it);
+        for it in &self.all {
+            booked.entry((it.amount, self.known.account_of(it.id))).or_default().push(*it);
         }
         planner.step(|open| {
-            let mut alike = booked.get(&(open.item.amount, Some(open.ruling.account()?)))?.iter();
-            let found = *alike.find(|it| is_due(open, it) && !self.taken.contains(it.id))?;
+            let mut alike = booked.get(&(open.item.amount, Some(open.ruling.named()?)))?.iter();
+            let found = *alike.find(|it| self.is_free_for(open, it))?;
             Some(self.confirm(&[found]))
         });
-        let (rules, left) =
-            (planner.rules, self.all.iter().filter(|it| !self.taken.contains(it.id)));
-        let left: Vec<_> = left.collect();
+        let rules = planner.rules;
+        let left: Vec<_> = self.all.iter().filter(|it| !self.taken.contains(it.id)).collect();
         planner.step(|open| {
-            let is_another_customers = |it: &Item<'_>| {
-                self.is_ruled_elsewhere(open, it)
-                    && !open.item.looks.is_batch
-                    && !(open.item.looks.is_exact && it.looks.is_exact)
-                    && self
-                        .account_of(it)
-                        .is_some_and(|account| rules.recognise(account, it.amount))
-            };
-            let rivals = left.iter().filter(|it| {
-                is_due(open, it)
-                    && open.item.looks.may_overlap(open.item.amount, it.looks, it.amount)
-                    && !is_another_customers(it)
-            });
+            let rivals = left
+                .iter()
+                .filter(|it| self.is_free_for(open, it) && self.is_rival(rules, open, it));
             let rivals: Vec<_> = rivals.take(CANDIDATES_MAX).map(|it| it.id).collect();
             let doubt = Doubt::new(
                 Kind::Ambiguous,
@@ -238,6 +244,21 @@ impl<'a> Early<'a> {
             );
             (!rivals.is_empty()).then(|| Verdict::Doubt(doubt.among(rivals)))
         });
+    }
+
+    fn is_rival(&self, rules: &Rules<'_>, open: &Open<'_>, early: &Item<'_>) -> bool {
+        let Item { amount, looks, .. } = open.item;
+        let account = self.known.account_of(early.id);
+        let is_another_customers = self.is_ruled_elsewhere(open, early)
+            && !(looks.is_exact && early.looks.is_exact)
+            && account.is_some_and(|it| !rules.is_fallback(it));
+        // The bank may have taken its charges from the wire since.
+        let is_reduced = (early.amount * 3 / 4..early.amount).contains(&amount)
+            && account.is_some()
+            && open.ruling.named() == account;
+        is_reduced
+            || looks.share_bank_reference(early.looks) && amount.signum() == early.amount.signum()
+            || looks.may_overlap(amount, early.looks, early.amount) && !is_another_customers
     }
 
     /// The statement has only the sum of a batch whose payments were all booked early.
@@ -257,25 +278,20 @@ impl<'a> Early<'a> {
                 (item.amount, Some(item.looks.bank_reference.filter(|_| !item.looks.is_single)?));
             let parts = batches.get(&key)?;
             let is_whole = parts.iter().map(|it| it.amount).sum::<i128>() == item.amount;
-            let fits = |it: &Item<'_>| is_due(open, it) && !self.taken.contains(it.id);
-            let is_sum = item.looks.is_batch || !matches!(open.ruling, Ruling::Named(_));
+            let fits = |it: &Item<'_>| self.is_free_for(open, it);
+            let is_sum = item.looks.is_batch || open.ruling.named().is_none();
             (is_whole && is_sum && parts.iter().all(fits)).then(|| self.confirm(parts))
         });
     }
 
-    fn may_be(&self, open: &Open<'_>, early: &Item<'_>) -> bool {
+    /// A bank may book a notified wire however late, but not long before it notified it.
+    fn is_free_for(&self, open: &Open<'_>, early: &Item<'_>) -> bool {
         !self.taken.contains(early.id)
-            && is_due(open, early)
-            && !open.item.looks.contradict(early.looks)
-            && !self.is_ruled_elsewhere(open, early)
+            && open.item.movement.days.widened(DAYS_APART_MAX).1 >= early.movement.date
     }
 
     fn is_ruled_elsewhere(&self, open: &Open<'_>, early: &Item<'_>) -> bool {
-        matches!((&open.ruling, self.account_of(early)), (Ruling::Named(one), Some(other)) if *one != other)
-    }
-
-    fn account_of(&self, early: &Item<'_>) -> Option<AccountId> {
-        self.known.account_of(early.id)?.parse().ok()
+        self.known.account_of(early.id).is_some_and(|it| open.ruling.names_other_than(it))
     }
 
     fn confirm(&mut self, early: &[Item<'a>]) -> Verdict {
@@ -284,9 +300,4 @@ impl<'a> Early<'a> {
             |it: &Item<'_>| Share { amount: it.amount, target: Target::Notified(it.id.to_owned()) };
         Verdict::Is(early.iter().map(share).collect())
     }
-}
-
-/// A bank may book a notified wire however late, but not long before it notified it.
-fn is_due(open: &Open<'_>, early: &Item<'_>) -> bool {
-    Days::widened(open.item.movement.days, DAYS_APART_MAX).1 >= early.movement.date
 }

@@ -3,16 +3,17 @@
 //! The steps go from the strongest evidence to the weakest, and each takes the items that it settles or doubts. So a rule
 //! sees only what nothing else could explain.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use client::{AccountId, Currency};
 
 use super::balance::Balance;
 use super::books::Books;
 use super::identity::Descriptions;
+use super::proposals::Proposal;
 use super::report::{Doubt, Kind};
 use super::rules::{Rules, Ruling};
-use super::{evidence, notifications, postings, restore};
+use super::{evidence, notifications, postings, restore, reversals};
 use crate::register::{Item, Known, Share, Target, Unknown};
 use crate::statement::Entry;
 
@@ -26,6 +27,8 @@ pub(super) struct Open<'a> {
 
 pub(super) enum Verdict {
     Is(Vec<Share>),
+    /// It is these if a person accepts that.
+    Proposed(Vec<Share>, Doubt),
     Doubt(Doubt),
 }
 
@@ -37,12 +40,27 @@ impl Verdict {
     pub(super) fn booked_to(item: &Item<'_>, account: AccountId) -> Self {
         Self::whole(item, Target::Account(account.to_string()))
     }
+
+    /// Leaves the decision to a person, who is shown the reason and these names.
+    pub(super) fn proposed(
+        self,
+        why: impl Into<String>,
+        names: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Self {
+        match self {
+            Self::Is(shares) => {
+                Self::Proposed(shares, Doubt::new(Kind::Proposed, why).among(names))
+            }
+            other => other,
+        }
+    }
 }
 
 #[derive(Default)]
 pub(super) struct Plan {
     pub(super) decisions: Vec<(String, Vec<Share>)>,
     pub(super) doubts: BTreeMap<String, Doubt>,
+    pub(super) proposals: BTreeSet<Proposal>,
     pub(super) unknown: Vec<Unknown>,
 }
 
@@ -51,6 +69,7 @@ pub(super) struct Planner<'a> {
     pub(super) books: &'a Books,
     pub(super) rules: &'a Rules<'a>,
     pub(super) currency: Currency,
+    accepted: &'a BTreeSet<Proposal>,
     pub(super) open: Vec<Open<'a>>,
     pub(super) plan: Plan,
 }
@@ -61,23 +80,36 @@ impl<'a> Planner<'a> {
         books: &'a Books,
         rules: &'a Rules<'a>,
         descriptions: &Descriptions<'a>,
+        accepted: &'a BTreeSet<Proposal>,
         currency: Currency,
     ) -> Self {
         let open = known.open_items().map(|item| {
             let entry = descriptions.entry(item.id);
-            // The text of a batch does not speak for the payments that its list leaves out.
             let ruling = match entry {
-                _ if item.is_rest() => rules.fallback(item.amount, true),
-                Some(entry) if !entry.is_return => rules.ruling(entry),
-                _ => Ruling::Silent,
+                None => Ruling::Unclear(Doubt::new(
+                    Kind::OnlyAtBank,
+                    "it is not booked; run its file again",
+                )),
+                // The text of a batch does not speak for the payments that its list leaves out.
+                Some(_) if item.is_rest() || item.looks.is_batch => Ruling::unlisted(),
+                Some(entry) => rules.ruling(entry),
             };
             Open { item, entry, ruling }
         });
-        Self { known, books, rules, currency, open: open.collect(), plan: Plan::default() }
+        Self {
+            known,
+            books,
+            rules,
+            currency,
+            accepted,
+            open: open.collect(),
+            plan: Plan::default(),
+        }
     }
 
     /// `rejected` has the items whose booking the ledger has rejected in this run, with the reason.
     pub(super) fn plan(mut self, rejected: &HashMap<String, String>) -> Plan {
+        let rules = self.rules;
         let mut postings = postings::Postings::new(self.known, self.books);
         postings.match_by_id(&mut self);
         self.step(|it| {
@@ -89,7 +121,7 @@ impl<'a> Planner<'a> {
             Some(Verdict::Doubt(Doubt::new(Kind::NotBooked, rejected.get(it.item.id)?)))
         });
         let mut early = notifications::Early::new(self.known);
-        early.confirm_by_reference(&mut self);
+        early.confirm_by_identity(&mut self);
         evidence::by_reference(&mut self);
         restore::doubt_debits(&mut self);
         postings.match_by_reference(&mut self);
@@ -100,8 +132,11 @@ impl<'a> Planner<'a> {
             evidence::by_amount(&mut self);
         }
         if self.plan.decisions.is_empty() {
-            self.take_back();
-            self.book_by_rules();
+            reversals::take_back(&mut self);
+        }
+        if self.plan.decisions.is_empty() {
+            self.step(|it| (it.item.amount < 0).then(|| by_rules(rules, it)));
+            self.book_credits();
         }
         self.plan
     }
@@ -109,73 +144,67 @@ impl<'a> Planner<'a> {
     /// Takes the items for which there is a verdict.
     pub(super) fn step(&mut self, mut judge: impl FnMut(&Open<'a>) -> Option<Verdict>) {
         self.open.retain(|it| {
-            let id = || it.item.id.to_owned();
-            match judge(it) {
-                Some(Verdict::Is(shares)) => self.plan.decisions.push((id(), shares)),
-                Some(Verdict::Doubt(doubt)) => drop(self.plan.doubts.insert(id(), doubt)),
-                None => return true,
+            let Some(verdict) = judge(it) else { return true };
+            let id = it.item.id.to_owned();
+            match verdict {
+                Verdict::Is(shares) => self.plan.decisions.push((id, shares)),
+                Verdict::Proposed(shares, doubt) => {
+                    let proposal = Proposal::new(&id, &shares);
+                    if self.accepted.contains(&proposal) {
+                        self.plan.decisions.push((id, shares));
+                    } else {
+                        self.plan.proposals.insert(proposal);
+                        self.plan.doubts.insert(id, doubt);
+                    }
+                }
+                Verdict::Doubt(doubt) => drop(self.plan.doubts.insert(id, doubt)),
             }
             false
         });
     }
 
-    /// A reversal undoes the only other item with its sender's reference, if that has its amount and no sign
-    /// of being another sender's.
-    fn take_back(&mut self) {
-        let (known, mut by_reference) = (self.known, HashMap::<_, Vec<_>>::new());
-        if self.open.iter().any(|it| it.entry.is_some_and(|entry| entry.is_return)) {
-            for it in known.items().filter(|it| !it.is_notified() && !known.is_repeat(it.id)) {
-                by_reference.entry(it.looks.reference).or_default().push(it);
+    /// Credits no more than the bank's balance allows, and no wire that an open debit may have taken back.
+    fn book_credits(&mut self) {
+        let Self { known, rules, accepted, .. } = *self;
+        let decided: HashSet<_> = self.plan.decisions.iter().map(|it| it.0.as_str()).collect();
+        let debits = known.open_items().filter(|it| it.amount < 0 && !decided.contains(it.id));
+        let debits: HashMap<_, _> = debits.map(|it| (-it.amount, it)).collect();
+        let balance = Balance::of(known, self.books);
+        let mut room = balance.as_ref().map(|it| it.room(&decided));
+        self.step(|open @ Open { item, .. }| {
+            let verdict = by_rules(rules, open);
+            let is_due = match &verdict {
+                Verdict::Is(_) => true,
+                Verdict::Proposed(shares, _) => accepted.contains(&Proposal::new(item.id, shares)),
+                Verdict::Doubt(_) => return Some(verdict),
+            };
+            if let Some(debit) = debits.get(&item.amount).filter(|it| it.movement.days.1 >= item.movement.days.0) {
+                let doubt = Doubt::new(Kind::NotBooked, "a debit of its amount may reverse it; settle that first");
+                return Some(Verdict::Doubt(doubt.among([debit.id])));
             }
-        }
-        let rules = self.rules;
-        self.step(|Open { item, entry, .. }| {
-            let entry = entry.filter(|it| it.is_return)?;
-            let ruling = rules.ruling(&Entry { amount: -entry.amount, ..entry.clone() });
-            let alike = item.looks.reference.and_then(|it| by_reference.get(&Some(it)));
-            let account = match alike.map(Vec::as_slice) {
-                Some([one, other])
-                    if one.amount == -other.amount && !one.looks.contradict(other.looks) =>
-                {
-                    known.account_of(if one.id == item.id { other.id } else { one.id })
-                }
-                _ => None,
-            };
-            let account = account
-                .filter(|it| !matches!(ruling, Ruling::Named(other) if other.to_string() != *it));
-            let why = "it is a return or reversal, and fits no payout or booking";
-            Some(account.map_or_else(
-                || Verdict::Doubt(Doubt::new(Kind::OnlyAtBank, why)),
-                |account| Verdict::whole(item, Target::Account(account)),
-            ))
-        });
-    }
-
-    fn book_by_rules(&mut self) {
-        let balance = Balance::of(self.known, self.books);
-        let mut room = balance.as_ref().map(Balance::room);
-        self.step(|Open { item, entry, ruling }| {
-            let doubt = |kind, why| Some(Verdict::Doubt(Doubt::new(kind, why)));
-            let account = match ruling {
-                Ruling::Unclear(doubt) => return Some(Verdict::Doubt(doubt.clone())),
-                _ if entry.is_none() => {
-                    return doubt(Kind::OnlyAtBank, "it is not booked; run its file again");
-                }
-                Ruling::Silent => return doubt(Kind::OnlyAtBank, "no posting or rule fits"),
-                Ruling::Named(account) | Ruling::Fallback(account) => *account,
-            };
-            let is_in_balance =
-                balance.as_ref().is_some_and(|it| item.movement.days.0 <= it.head.0);
-            if let Some(room) = room.as_mut().filter(|_| item.amount > 0 && is_in_balance) {
+            let is_in_balance = balance.as_ref().is_some_and(|it| item.movement.days.0 <= it.head.0);
+            if let Some(room) = room.as_mut().filter(|_| is_due && is_in_balance) {
                 if item.amount > *room {
-                    return doubt(
-                        Kind::NotBooked,
-                        "with it, the books would exceed the bank's closing balance",
-                    );
+                    let why = "with it, the books would exceed the bank's balance; settle the debits and gaps first";
+                    return Some(Verdict::Doubt(Doubt::new(Kind::NotBooked, why)));
                 }
                 *room -= item.amount;
             }
-            Some(Verdict::booked_to(item, account))
+            Some(verdict)
         });
+    }
+}
+
+fn by_rules(rules: &Rules<'_>, Open { item, entry, ruling }: &Open<'_>) -> Verdict {
+    let proposed =
+        |account, why| Verdict::booked_to(item, account).proposed(why, [rules.name(account)]);
+    match ruling {
+        Ruling::Proven(account) => Verdict::booked_to(item, *account),
+        Ruling::Proposed(account, why) => proposed(*account, why.clone()),
+        Ruling::Fallback(account) => {
+            let caveat = entry.and_then(|it| rules.caveat(it));
+            proposed(*account, caveat.unwrap_or_else(|| "only the fallback rule fits".to_owned()))
+        }
+        Ruling::Unclear(doubt) => Verdict::Doubt(doubt.clone()),
     }
 }

@@ -1,6 +1,7 @@
 //! Matches items with the postings that someone else made on the mirror.
 //!
-//! A match needs an item with one candidate that no other item wants. An item with a candidate is never booked by a rule.
+//! A match needs an item with one candidate that no other item wants, and more than their amount in common. An item with a
+//! candidate is never booked by a rule.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -9,7 +10,6 @@ use super::identity::CANDIDATES_MAX;
 use super::plan::{Open, Planner, Verdict};
 use super::report::{Doubt, Kind};
 use super::restore;
-use super::rules::{Rules, Ruling};
 use crate::cluster::Posting;
 use crate::day::{Day, Days};
 use crate::register::{Known, Target};
@@ -34,12 +34,9 @@ impl<'a> Postings<'a> {
     pub(super) fn new(known: &Known, books: &'a Books) -> Self {
         let (mut by_word, mut by_amount) =
             (HashMap::<_, Vec<_>>::new(), HashMap::<_, Vec<_>>::new());
-        for (at, Posting { text, amount, .. }) in books.strays.iter().enumerate() {
-            let values = text.metadata.values().chain([&text.memo]).map(String::as_str);
-            let words: BTreeSet<_> =
-                values.chain(text.memo.split_whitespace()).map(squeeze).collect();
-            words.into_iter().for_each(|word| by_word.entry(word).or_default().push(at));
-            by_amount.entry(*amount).or_default().push(at);
+        for (at, it) in books.strays.iter().enumerate() {
+            words(it).into_iter().for_each(|word| by_word.entry(word).or_default().push(at));
+            by_amount.entry(it.amount).or_default().push(at);
         }
         let (first_day, taken, contested) =
             (known.first_day.unwrap_or_default(), HashSet::new(), HashSet::new());
@@ -71,9 +68,15 @@ impl<'a> Postings<'a> {
             planner,
             |this, it| quoting(this, it, Some(it.item.amount)),
             |it, posting| {
-                let why = "a posting has its reference, but a rule names another account";
-                matches!(it.ruling, Ruling::Named(other) if other != posting.account)
-                    .then(|| Doubt::new(Kind::Ambiguous, why))
+                // Two senders may use one reference. The bank's and our own are unique.
+                let is_unique = it.entry.is_some_and(|entry| {
+                    let reference = squeeze(&entry.bank_reference);
+                    entry.is_verbatim
+                        || entry.amount < 0
+                        || words(posting).contains(&reference) && !reference.is_empty()
+                });
+                objection(it, posting, "reference")
+                    .filter(|doubt| doubt.kind != Kind::Proposed || !is_unique)
             },
         );
         let currency = planner.currency;
@@ -91,24 +94,13 @@ impl<'a> Postings<'a> {
     }
 
     pub(super) fn match_by_amount(&mut self, planner: &mut Planner<'_>) {
-        let rules = planner.rules;
         let near = |this: &Self, it: &Open<'_>| {
             this.of_amount(it.item.amount, |posting| is_near(it, posting))
         };
-        self.pass(planner, near, |it, posting| {
-            let why = match it.entry {
-                None => "a posting has its amount; run its file again",
-                Some(_) if may_match(rules, it, posting) => return None,
-                Some(_) => {
-                    "a posting has its amount, but the rules do not name that account for it"
-                }
-            };
-            Some(Doubt::new(Kind::Ambiguous, why))
-        });
+        self.pass(planner, near, |it, posting| objection(it, posting, "amount"));
         let far = |this: &Self, it: &Open<'_>| {
             this.of_amount(it.item.amount, |posting| {
-                posting.date >= this.first_day
-                    && !matches!(it.ruling, Ruling::Named(other) if other != posting.account)
+                posting.date >= this.first_day && !it.ruling.names_other_than(posting.account)
             })
         };
         self.pass(planner, far, |_, _| {
@@ -131,7 +123,12 @@ impl<'a> Postings<'a> {
                 found = self.of_amount(amount, |posting| is_near(first, posting));
             }
             if parts.iter().map(|it| it.item.amount).sum::<i128>() == amount {
-                found.iter().for_each(|(at, _)| *wanted.entry(*at).or_default() += 1);
+                for (at, posting) in &found {
+                    // A payment that names another account is a rival.
+                    let others =
+                        parts.iter().filter(|it| it.ruling.names_other_than(posting.account));
+                    *wanted.entry(*at).or_default() += 1 + others.count();
+                }
                 sums.insert(id.to_owned(), found);
             }
         }
@@ -169,23 +166,31 @@ impl<'a> Postings<'a> {
         planner.step(|it| {
             let found = found.next()?;
             let &(at, first) = found.first()?;
-            let doubt = objection(it, first).or_else(|| {
-                let is_wanted = wanted.get(&at) != Some(&1)
-                    || self.contested.contains(&at)
-                    || crowded.contains(&first.amount);
-                let why = if found.len() > 1 {
-                    "several postings fit"
-                } else {
-                    "another entry fits this posting too"
-                };
-                (found.len() > 1 || is_wanted).then(|| Doubt::new(Kind::Ambiguous, why))
-            });
+            let is_wanted = wanted.get(&at) != Some(&1)
+                || self.contested.contains(&at)
+                || crowded.contains(&first.amount);
+            let why = if found.len() > 1 {
+                "several postings fit"
+            } else {
+                "another entry fits this posting too"
+            };
+            let rivalry = (found.len() > 1 || is_wanted).then(|| Doubt::new(Kind::Ambiguous, why));
+            let verdict = Verdict::whole(&it.item, Target::Posting(first.name()));
+            let doubt = match objection(it, first) {
+                Some(doubt) if doubt.kind != Kind::Proposed => Some(doubt),
+                milder => rivalry.or(milder),
+            };
             let Some(doubt) = doubt else {
                 self.taken.insert(at);
-                return Some(Verdict::whole(&it.item, Target::Posting(first.name())));
+                return Some(verdict);
             };
             self.contested.extend(found.iter().map(|(at, _)| at));
-            Some(Verdict::Doubt(doubt.among(found.iter().map(|(_, it)| &it.transfer))))
+            let names = found.iter().map(|(_, it)| &it.transfer);
+            Some(if doubt.kind == Kind::Proposed {
+                verdict.proposed(doubt.why, names)
+            } else {
+                Verdict::Doubt(doubt.among(names))
+            })
         });
     }
 
@@ -224,11 +229,18 @@ fn is_near(open: &Open<'_>, posting: &Posting) -> bool {
     dates.into_iter().any(|date| Days::from(date).widened(DAYS_APART_MAX).meet(posting.date.into()))
 }
 
-/// If the rules know the posting's customer, the entry must be that customer's. Otherwise the customer's own wire could
-/// still come, and a rule would credit it again.
-fn may_match(rules: &Rules<'_>, open: &Open<'_>, posting: &Posting) -> bool {
-    match open.ruling {
-        Ruling::Named(account) => account == posting.account,
-        _ => !rules.recognise(posting.account, posting.amount),
-    }
+fn words(Posting { text, .. }: &Posting) -> BTreeSet<String> {
+    let values = text.metadata.values().chain([&text.memo]).map(String::as_str);
+    values.chain(text.memo.split_whitespace()).map(squeeze).collect()
+}
+
+/// The entry must name the posting's account. Otherwise that customer's own wire could still come, and be credited again.
+fn objection(open: &Open<'_>, posting: &Posting, shared: &str) -> Option<Doubt> {
+    let (kind, why) = match open.ruling.named() {
+        Some(account) if account == posting.account => return None,
+        Some(_) => (Kind::Ambiguous, "but the entry names another account"),
+        None if open.entry.is_none() => (Kind::Ambiguous, "so run its file again"),
+        None => (Kind::Proposed, "but the entry names no account"),
+    };
+    Some(Doubt::new(kind, format!("a posting with {} has its {shared}, {why}", posting.account)))
 }

@@ -14,7 +14,7 @@ pub struct Report {
     pub skipped_statements: usize,
     /// Entries that the books had already.
     pub matched: usize,
-    /// Entries that this run booked by a rule.
+    /// Entries that this run booked to an account.
     pub booked: usize,
     /// Notified payments that wait for their statement.
     pub waiting: usize,
@@ -23,6 +23,10 @@ pub struct Report {
     pub payouts_returned: usize,
     pub closing: Option<Closing>,
     pub findings: Vec<Finding>,
+    /// The id of the list of the findings that are proposals.
+    pub proposals: Option<String>,
+    /// The debits in the files that cancel out with a credit, so that neither has a transfer.
+    pub cancelled: Vec<Cancellation>,
     /// The items for which this run has moved money.
     #[serde(skip)]
     pub(super) moved: HashSet<String>,
@@ -36,6 +40,15 @@ pub struct Closing {
     pub books: i128,
     /// The part of `books` whose value dates lie on the other side of that day's end.
     pub timing_difference: i128,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Cancellation {
+    pub debit: String,
+    pub credit: String,
+    pub amount: i128,
+    /// The debit's file and line.
+    pub source: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -85,6 +98,7 @@ pub enum Kind {
     UnknownPayout,
     Overdue,
     Restored,
+    Proposed,
 }
 
 impl Kind {
@@ -99,6 +113,7 @@ impl Kind {
             Self::UnknownPayout => "unknown payout",
             Self::Overdue => "overdue",
             Self::Restored => "restored",
+            Self::Proposed => "proposed",
         }
     }
 

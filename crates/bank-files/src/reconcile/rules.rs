@@ -1,32 +1,69 @@
-//! Which account the user's rules name for an entry.
+//! Whose money an entry is, and whether that is proven.
+//!
+//! Proof is evidence that checks itself, or that a person has vouched for: a customer's reference, a virtual account, or a
+//! counterparty's account. Free text only proposes.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use app::exit::Failure;
-use client::AccountId;
+use client::{AccountId, WireReference};
 
 use super::report::{Doubt, Kind};
+use super::senders::Senders;
 use crate::mirror::{Mirror, each};
-use crate::profile::{Profile, Resolve, Rule};
+use crate::payouts::is_structured_reference;
+use crate::profile::{Direction, Profile, Resolve, Rule};
+use crate::register::Known;
 use crate::statement::{Entry, Nature};
-use crate::wording::Presence;
+
+/// Enough of a reference to cover its check digits.
+const FRAGMENT_CHARS: usize = 8;
+
+type Resolved<'a> = (AccountId, &'a Rule);
 
 pub(super) struct Rules<'a> {
     profile: &'a Profile,
-    /// The account that each name in the rules means.
-    accounts: BTreeMap<&'a str, AccountId>,
-    /// The accounts that rules with a condition name, each with whether that is for credits.
-    customers: HashSet<(AccountId, bool)>,
+    /// What the profile calls each of its accounts.
+    names: HashMap<AccountId, &'a str>,
+    credits: Side<'a>,
+    debits: Side<'a>,
+    /// The accounts of each reference that was looked up. There is at most one, unless two ids have one remainder.
+    owners: HashMap<WireReference, Vec<AccountId>>,
+    senders: Senders,
 }
 
-/// What the rules say about one entry.
+/// The rules of one direction.
+#[derive(Default)]
+struct Side<'a> {
+    /// Also by the counterparty of a rule that has no text, since a file may have that in its text.
+    by_text: BTreeMap<String, Vec<Resolved<'a>>>,
+    by_party: HashMap<&'a str, Vec<Resolved<'a>>>,
+    by_virtual_account: BTreeMap<String, Vec<AccountId>>,
+    fallbacks: BTreeSet<AccountId>,
+}
+
 #[derive(Clone, Debug)]
 pub(super) enum Ruling {
-    /// A rule with a condition names this account, and none may name another.
-    Named(AccountId),
+    Proven(AccountId),
+    /// The entry names this account, which is not enough for this reason.
+    Proposed(AccountId, String),
+    /// The entry names nobody.
     Fallback(AccountId),
     Unclear(Doubt),
-    Silent,
+}
+
+/// The accounts that an entry points to.
+#[derive(Default)]
+struct Evidence {
+    proven: BTreeSet<AccountId>,
+    /// By the words of its text.
+    named: BTreeSet<AccountId>,
+    /// By longer words, if the bank has cut its text.
+    possible: BTreeSet<AccountId>,
+    /// The only account for which a person has confirmed its counterparty.
+    confirmed: Option<AccountId>,
+    /// Its text has something like a reference that is nobody's.
+    has_fragment: bool,
 }
 
 impl<'a> Rules<'a> {
@@ -35,76 +72,223 @@ impl<'a> Rules<'a> {
         profile: &'a Profile,
         resolve: Resolve<'_>,
     ) -> Result<Self, Failure> {
-        let names: BTreeSet<_> = profile.rules.iter().map(|rule| rule.account.as_str()).collect();
-        let accounts = names.into_iter().map(|name| Ok((name, resolve(name)?)));
-        let accounts = accounts.collect::<Result<BTreeMap<_, _>, Failure>>()?;
-        each(accounts.values(), async |id| mirror.cluster.check_account(*id).await).await?;
-        let customers = [1, -1].into_iter().flat_map(|sign| {
-            let rules = profile.rules_in(sign).filter(|it| !it.is_fallback());
-            rules.map(move |it| (it.account.as_str(), sign > 0))
-        });
-        let customers =
-            customers.filter_map(|(name, is_in)| Some((*accounts.get(name)?, is_in))).collect();
-        Ok(Self { profile, accounts, customers })
+        let (mut names, mut credits, mut debits) =
+            (HashMap::new(), Side::default(), Side::default());
+        for rule in &profile.rules {
+            let account = resolve(&rule.account)?;
+            names.insert(account, rule.account.as_str());
+            let side = if rule.direction == Direction::In { &mut credits } else { &mut debits };
+            if let Some(party) = &rule.counterparty {
+                side.by_party.entry(party.as_str()).or_default().push((account, rule));
+            }
+            if let Some(own) = &rule.virtual_account {
+                side.by_virtual_account.entry(own.clone()).or_default().push(account);
+            } else if let Some(text) = rule.text.as_ref().or(rule.counterparty.as_ref()) {
+                side.by_text.entry(text.clone()).or_default().push((account, rule));
+            } else {
+                side.fallbacks.insert(account);
+            }
+        }
+        each(names.keys(), async |id| mirror.cluster.check_account(*id).await).await?;
+        Ok(Self {
+            profile,
+            names,
+            credits,
+            debits,
+            owners: HashMap::new(),
+            senders: Senders::default(),
+        })
     }
 
-    /// Whether a rule with a condition names the account for amounts of this sign.
-    pub(super) fn recognise(&self, account: AccountId, amount: i128) -> bool {
-        self.customers.contains(&(account, amount > 0))
+    /// Looks up the references and the senders of these entries.
+    pub(super) async fn learn(
+        &mut self,
+        mirror: &Mirror,
+        known: &Known,
+        entries: &[&Entry],
+    ) -> Result<(), Failure> {
+        let quoted = entries.iter().flat_map(|it| it.wording.references());
+        let new: BTreeSet<_> = quoted.filter(|it| !self.owners.contains_key(it)).collect();
+        let times: BTreeSet<_> = new.iter().map(|it| it.opened_at()).collect();
+        let opened =
+            each(&times, async |time| mirror.cluster.accounts_opened_at(*time).await).await?;
+        self.owners.extend(new.into_iter().map(|it| (it, Vec::new())));
+        for (time, ids) in times.into_iter().zip(opened) {
+            for id in ids {
+                self.owners.entry(WireReference::new(id, time)).or_default().push(id);
+            }
+        }
+        if self.credits.by_text.is_empty() {
+            return Ok(());
+        }
+        self.senders.learn(mirror, known, entries, &self.credits.fallbacks).await
     }
 
+    pub(super) fn is_fallback(&self, account: AccountId) -> bool {
+        self.credits.fallbacks.contains(&account)
+    }
+
+    pub(super) fn name(&self, account: AccountId) -> String {
+        self.names.get(&account).map_or_else(|| account.to_string(), |it| (*it).to_owned())
+    }
+
+    /// What is not understood about an entry, so that nothing in it is proof.
+    pub(super) fn caveat(&self, entry: &Entry) -> Option<String> {
+        let code =
+            entry.unknown_code.as_ref().filter(|it| !self.profile.transfer_codes.contains(it));
+        let code = code.map(|it| format!("its code `{it}` is not known"));
+        entry.contradiction.map(str::to_owned).or(code)
+    }
+
+    /// For a return or reversal, it is about the payment that is undone.
     pub(super) fn ruling(&self, entry: &Entry) -> Ruling {
-        let found = self.profile.rules_for(entry);
-        if found.is_empty() {
-            return self.fallback(entry.amount, entry.nature == Nature::Batch);
+        if entry.nature == Nature::Batch {
+            return Ruling::unlisted();
         }
-        let is_certain = found.iter().any(|(_, presence)| *presence == Presence::Certain);
-        match self.named(found.into_iter().map(|(rule, _)| rule))[..] {
-            [(account, _)] if is_certain => Ruling::Named(account),
-            [(_, name)] => unclear("the bank may have cut a longer word where a rule fits", [name]),
-            ref all => unclear("rules name several accounts", all.iter().map(|it| it.1)),
+        let is_credit = (entry.amount > 0) != entry.is_return;
+        let Evidence { proven, named, possible, confirmed, has_fragment } =
+            self.evidence(entry, is_credit);
+        let is_own_text = entry.is_verbatim || entry.nature == Nature::Charge;
+        let is_whole = is_own_text || possible.is_subset(&named);
+        let (account, objection) = match (only(&proven), only(&named)) {
+            _ if proven.is_empty() && named.is_empty() => return self.fallback(entry, is_credit),
+            (Some(it), _) if named.is_empty() || named.contains(&it) || possible.contains(&it) => {
+                (it, None)
+            }
+            (None, Some(it)) if proven.is_empty() && is_whole => (
+                it,
+                (!is_own_text && confirmed != Some(it))
+                    .then_some("only its text names the account"),
+            ),
+            (None, Some(it)) if proven.is_empty() && confirmed == Some(it) => {
+                (it, Some("the bank may have cut a longer word where a rule fits"))
+            }
+            _ => {
+                let all = &(&proven | &named) | &possible;
+                return self.unclear(
+                    Kind::Ambiguous,
+                    "it names several accounts, or may be cut short",
+                    all,
+                );
+            }
+        };
+        let objection =
+            objection.or(has_fragment.then_some("it quotes a reference that is nobody's"));
+        match self.caveat(entry).or(objection.map(str::to_owned)) {
+            Some(why) => Ruling::Proposed(account, why),
+            None => Ruling::Proven(account),
         }
     }
 
-    /// A batch whose payments are not listed goes to the fallback only if each of them would.
-    pub(super) fn fallback(&self, amount: i128, is_batch: bool) -> Ruling {
-        let (fallbacks, others): (Vec<_>, Vec<_>) =
-            self.profile.rules_in(amount).partition(|it| it.is_fallback());
-        match self.named(fallbacks)[..] {
-            _ if is_batch && !others.is_empty() => Ruling::Unclear(Doubt::new(
+    fn evidence(&self, entry: &Entry, is_credit: bool) -> Evidence {
+        let (side, party) = (self.side(is_credit), entry.party_account.as_str());
+        let applies = |(_, rule): &&Resolved<'_>| {
+            rule.counterparty
+                .as_ref()
+                .is_none_or(|own| party.is_empty() || own == party && rule.text.is_some())
+        };
+        let [whole, longer] = entry
+            .wording
+            .find(&side.by_text)
+            .map(|all| all.into_iter().flatten().filter(applies).collect::<Vec<_>>());
+        let [named, possible] = [&whole, &longer].map(|all| all.iter().map(|it| it.0).collect());
+        let mut found = Evidence { named, possible, ..Evidence::default() };
+
+        let mut references = Vec::new();
+        for (account, rule) in whole.into_iter().filter(|_| longer.is_empty()) {
+            if let Some(text) = rule.text.as_ref().filter(|it| is_structured_reference(it)) {
+                found.proven.insert(*account);
+                references.push(text.clone());
+            }
+        }
+        if is_credit {
+            for it in entry.wording.references() {
+                let owners = self.owners.get(&it).map_or(&[][..], Vec::as_slice);
+                found.proven.extend(owners);
+                references.extend(owners.first().map(|_| it.to_string()));
+            }
+            found.has_fragment = entry.wording.words_with("RF").any(|word| {
+                let head = word.get(..FRAGMENT_CHARS).unwrap_or(word);
+                matches!(word.as_bytes(), [_, _, b'0'..=b'9', b'0'..=b'9', ..])
+                    && !references.iter().any(|it| it.starts_with(head))
+            });
+        }
+        if side.by_virtual_account.contains_key(&entry.own_account) {
+            let from = side.by_virtual_account.range(entry.own_account.clone()..);
+            let begun = from.take_while(|(key, _)| key.starts_with(&entry.own_account));
+            found.proven.extend(begun.flat_map(|(_, accounts)| accounts));
+        }
+
+        let of_party = side.by_party.get(party).map_or(&[][..], Vec::as_slice);
+        let (confirmed, paid) = if is_credit { self.senders.of(entry) } else { Default::default() };
+        let vouched: BTreeSet<_> = of_party.iter().map(|it| it.0).chain(confirmed).collect();
+        found.confirmed = only(&vouched).filter(|own| paid.iter().all(|it| it == own));
+        let outright = of_party.iter().filter(|(_, rule)| rule.text.is_none()).map(|it| it.0);
+        if found.confirmed.is_some() {
+            found.proven.extend(outright);
+        } else if found.proven.is_empty() && found.named.is_empty() {
+            found.named.extend(outright);
+        }
+        found
+    }
+
+    fn fallback(&self, entry: &Entry, is_credit: bool) -> Ruling {
+        let side = self.side(is_credit);
+        let is_own = entry.is_verbatim || entry.nature == Nature::Charge;
+        if !is_own && entry.amount < 0 && !entry.is_return {
+            let Evidence { proven, named, .. } = self.evidence(entry, true);
+            if !proven.is_empty() || !named.is_empty() {
+                let why = "it names a customer, so it may reverse a wire";
+                return self.unclear(Kind::Ambiguous, why, &proven | &named);
+            }
+        }
+        // If there are other rules, the bank may have dropped what one of them looks for.
+        let is_drawn = !is_credit && entry.nature == Nature::Collection && side.by_text.is_empty();
+        match only(&side.fallbacks) {
+            Some(account) if (is_own || is_drawn) && self.caveat(entry).is_none() => {
+                Ruling::Proven(account)
+            }
+            Some(account) => Ruling::Fallback(account),
+            None if side.fallbacks.is_empty() => self.unclear(
                 Kind::OnlyAtBank,
-                "no file lists these payments of a batch; run the one that does with this one",
-            )),
-            [] => Ruling::Silent,
-            [(account, _)] => Ruling::Fallback(account),
-            ref all => unclear("rules name several accounts", all.iter().map(|it| it.1)),
+                "no reference, rule or posting fits",
+                BTreeSet::new(),
+            ),
+            None => self.unclear(
+                Kind::Ambiguous,
+                "there are several fallback rules",
+                side.fallbacks.clone(),
+            ),
         }
     }
 
-    /// For the charges that a bank has itemised in a payout's debit.
-    pub(super) fn ruling_for_charges(&self, amount: i128) -> Ruling {
-        let mut entry = Entry { amount, ..Entry::default() };
-        entry.wording.add(["Charges"]);
-        self.ruling(&entry)
+    const fn side(&self, is_credit: bool) -> &Side<'a> {
+        if is_credit { &self.credits } else { &self.debits }
     }
 
-    fn named(&self, rules: impl IntoIterator<Item = &'a Rule>) -> Vec<(AccountId, &'a str)> {
-        let names = rules.into_iter().map(|rule| rule.account.as_str());
-        let accounts: BTreeMap<_, _> =
-            names.filter_map(|name| Some((*self.accounts.get(name)?, name))).collect();
-        accounts.into_iter().collect()
+    fn unclear(&self, kind: Kind, why: &str, among: BTreeSet<AccountId>) -> Ruling {
+        Ruling::Unclear(Doubt::new(kind, why).among(among.into_iter().map(|it| self.name(it))))
     }
 }
 
 impl Ruling {
-    pub(super) const fn account(&self) -> Option<AccountId> {
+    pub(super) fn unlisted() -> Self {
+        let why = "no file lists these payments of a batch; run the one that does with this one";
+        Self::Unclear(Doubt::new(Kind::OnlyAtBank, why))
+    }
+
+    pub(super) const fn named(&self) -> Option<AccountId> {
         match self {
-            Self::Named(account) | Self::Fallback(account) => Some(*account),
-            Self::Unclear(_) | Self::Silent => None,
+            Self::Proven(account) | Self::Proposed(account, _) => Some(*account),
+            Self::Fallback(_) | Self::Unclear(_) => None,
         }
+    }
+
+    pub(super) fn names_other_than(&self, account: AccountId) -> bool {
+        self.named().is_some_and(|it| it != account)
     }
 }
 
-fn unclear<'a>(why: &str, names: impl IntoIterator<Item = &'a str>) -> Ruling {
-    Ruling::Unclear(Doubt::new(Kind::Ambiguous, why).among(names))
+fn only(accounts: &BTreeSet<AccountId>) -> Option<AccountId> {
+    accounts.first().copied().filter(|_| accounts.len() == 1)
 }

@@ -1,6 +1,6 @@
 //! The steps of one reconciliation, in order.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use app::exit::{self, Failure};
 
@@ -9,11 +9,12 @@ use super::books::Books;
 use super::findings::Lister;
 use super::identity::{Descriptions, identify};
 use super::plan::{Plan, Planner};
-use super::report::Report;
+use super::proposals::{self, Acceptance, Proposal};
+use super::report::{Cancellation, Report};
 use super::rules::Rules;
 use super::{booking, notifications, statuses};
 use crate::day::Day;
-use crate::formats::{BankFile, Content};
+use crate::formats::BankFile;
 use crate::mirror::{Mirror, each};
 use crate::payouts::{Standing, references_in};
 use crate::profile::{Profile, Resolve};
@@ -29,24 +30,27 @@ pub async fn reconcile(
     mirror: &Mirror,
     profile: &Profile,
     files: &[BankFile],
+    acceptance: Option<Acceptance<'_>>,
     resolve: Resolve<'_>,
 ) -> Result<Report, Failure> {
     let mut report = Report::default();
     let all = own_statements(mirror, profile, files, &mut report)?;
     let (notices, statements): (Vec<_>, Vec<_>) =
         all.iter().partition(|(_, it)| it.is_notification());
-    let reports = files.iter().filter_map(|file| match &file.content {
-        Content::Statuses(statuses) => Some((file.name.as_str(), statuses)),
-        Content::Statements(_) => None,
-    });
+    let reports = files
+        .iter()
+        .flat_map(|file| file.content.statuses.iter().map(|it| (file.name.as_str(), it)));
+    let reports: Vec<_> = reports.collect();
     let first = all.iter().filter_map(|(_, it)| it.days()).map(|days| days.0).min();
     let mut run = Run::start(mirror, profile, resolve, first, report).await?;
+    if let Some(acceptance) = acceptance {
+        run.accepted = acceptance.read(mirror).await?;
+    }
 
     // Rejections come first, because they explain the amount of a batch.
-    each(reports.clone(), async |(_, it)| statuses::note_acceptance(mirror, it).await).await?;
     let mut unanswered = Vec::new();
-    for it in reports {
-        let left = Box::pin(statuses::answer(mirror, it, &mut run.report)).await?;
+    for &it in &reports {
+        let left = Box::pin(statuses::answer(mirror, it, &reports, &mut run.report)).await?;
         run.note_unknown(&left.unknown).await?;
         unanswered.extend((!left.findings.is_empty()).then_some(it));
     }
@@ -59,7 +63,9 @@ pub async fn reconcile(
     let mut report = Box::pin(run.finish(closings.max_by_key(|(day, _)| *day))).await?;
     // The statements may have resolved these.
     for it in unanswered {
-        let left = Box::pin(statuses::answer(mirror, it, &mut report)).await?;
+        let left = Box::pin(statuses::answer(mirror, it, &reports, &mut report)).await?;
+        let ids: HashSet<_> = left.findings.iter().map(|it| &it.id).collect();
+        report.findings.retain(|it| !ids.contains(&it.id));
         report.findings.extend(left.findings);
     }
     Ok(report)
@@ -74,9 +80,10 @@ fn own_statements<'a>(
 ) -> Result<Vec<Named<'a>>, Failure> {
     let mut statements = Vec::new();
     for BankFile { name, content } in files {
-        let Content::Statements(all) = content else { continue };
-        let (own, others): (Vec<_>, Vec<_>) =
-            all.iter().partition(|it| it.currency == mirror.currency && profile.owns(it));
+        let (own, others): (Vec<_>, Vec<_>) = content
+            .statements
+            .iter()
+            .partition(|it| it.currency == mirror.currency && profile.owns(it));
         if let ([], [Statement { account, currency, .. }, ..]) = (&own[..], &others[..]) {
             let (number, ours) = (&profile.number, mirror.currency);
             let cause = format!(
@@ -98,7 +105,8 @@ fn own_statements<'a>(
 pub(super) struct Run<'a> {
     pub(super) mirror: &'a Mirror,
     pub(super) register: Register<'a>,
-    rules: Rules<'a>,
+    pub(super) rules: Rules<'a>,
+    accepted: BTreeSet<Proposal>,
     descriptions: Descriptions<'a>,
     /// The items that the ledger would not book in this run, with the reason.
     rejected: HashMap<String, String>,
@@ -116,8 +124,8 @@ impl<'a> Run<'a> {
     ) -> Result<Self, Failure> {
         let rules = Rules::resolve(mirror, profile, resolve).await?;
         let register = Register::enter(mirror, first.unwrap_or(mirror.today())).await?;
-        let (descriptions, rejected) = (Descriptions::default(), HashMap::new());
-        Ok(Self { mirror, register, rules, descriptions, rejected, report })
+        let (accepted, descriptions, rejected) = Default::default();
+        Ok(Self { mirror, register, rules, accepted, descriptions, rejected, report })
     }
 
     async fn identify(
@@ -150,26 +158,31 @@ impl<'a> Run<'a> {
     }
 
     async fn book_early(&mut self, notices: &[Named<'a>]) -> Result<(), Failure> {
+        let mirror = self.mirror;
         Box::pin(self.decide_all()).await?;
         for (_, it) in notices {
-            Box::pin(statuses::post_notified(self.mirror, it, &mut self.report)).await?;
+            Box::pin(statuses::post_notified(mirror, &self.rules, it, &mut self.report)).await?;
         }
+        let entries =
+            notices.iter().flat_map(|(_, it)| &it.entries).flat_map(notifications::payments);
+        let entries: Vec<_> = entries.collect();
         loop {
             let mut books = self.read_books().await?;
-            let entries = notices
-                .iter()
-                .flat_map(|(_, it)| &it.entries)
-                .flat_map(|it| it.parts.iter().chain([it]));
-            let named = entries.filter(|it| it.amount > 0).flat_map(references_in);
-            let named = each(named, async |it| Standing::read_all(self.mirror, &it).await).await?;
+            let named = entries.iter().copied().filter(|it| it.amount > 0).flat_map(references_in);
+            let named = each(named, async |it| Standing::read_all(mirror, &it).await).await?;
             books
                 .payouts
                 .extend(named.into_iter().flatten().map(|it| (it.reference().to_owned(), it)));
             let (known, mut early) = (&mut self.register.known, Descriptions::default());
-            let waiting = notices
-                .iter()
-                .map(|it| notifications::book_early(known, &books, &self.rules, *it, &mut early));
-            self.report.waiting = waiting.sum();
+            self.rules.learn(mirror, known, &entries).await?;
+            self.report.waiting = notifications::book_early(
+                known,
+                &books,
+                &self.rules,
+                mirror.today(),
+                notices,
+                &mut early,
+            );
             if self.register.commit().await? {
                 self.descriptions.best.extend(early.best);
                 return Ok(());
@@ -201,8 +214,17 @@ impl<'a> Run<'a> {
         for _ in 0..ROUNDS_MAX {
             let books = self.read_books().await?;
             let known = &mut self.register.known;
-            let planner =
-                Planner::new(known, &books, &self.rules, &self.descriptions, self.mirror.currency);
+            let entries: Vec<_> =
+                known.open_items().filter_map(|it| self.descriptions.entry(it.id)).collect();
+            self.rules.learn(self.mirror, known, &entries).await?;
+            let planner = Planner::new(
+                known,
+                &books,
+                &self.rules,
+                &self.descriptions,
+                &self.accepted,
+                self.mirror.currency,
+            );
             let plan = planner.plan(&self.rejected);
             if plan.decisions.is_empty() {
                 return Ok((books, plan));
@@ -231,6 +253,13 @@ impl<'a> Run<'a> {
         report.matched = in_files
             .filter(|it| known.done.contains(it.id) && !report.moved.contains(it.id))
             .count();
+        let cancelled = known.items().filter(|it| it.amount < 0).filter_map(|it| {
+            let (credit, source) =
+                (known.cancelled_by(it.id)?, descriptions.best.get(it.id)?.source());
+            Some(Cancellation { debit: it.id.to_owned(), credit, amount: -it.amount, source })
+        });
+        report.cancelled = cancelled.collect();
+        report.proposals = proposals::store(mirror, &plan.proposals).await?;
 
         for (order, members) in &books.orders {
             let is_open =

@@ -6,15 +6,16 @@ use client::AccountId;
 use super::books::{self, Books};
 use super::report::Report;
 use super::run::Run;
-use super::{gaps, restore};
+use super::{gaps, restore, senders};
 use crate::day::Day;
 use crate::mirror::Mirror;
 use crate::payouts::Standing;
 use crate::profile::{Profile, Resolve};
-use crate::register::{Action, Item, Record, Share, Target};
+use crate::register::{Action, Item, Known, Record, Share, Target};
 
 pub enum Answer {
-    /// The entry is these transfers, notified wires, payouts or orders. The account takes the rest of its amount.
+    /// The entry is these transfers, notified wires, payouts or orders, and the account takes the rest of its amount. Or it
+    /// cancels out with one other entry.
     Is { with: Vec<String>, account: Option<AccountId> },
     /// The entry is a repeat, the posting needs no entry, the gap is accepted, or the payout will not be paid.
     Dismiss,
@@ -61,26 +62,17 @@ async fn explain(
             refusal(cause).with_hint("use --dismiss if it does, and --account if it does not")
         );
     }
-    let mut shares = Vec::<Share>::new();
-    for name in with.iter().filter(|it| !restore::is_about_rows(it)) {
-        let postings = books.strays.iter().filter(|it| it.transfer == *name);
-        let early = books::notified(known).into_iter().filter(|it| it.id == name);
-        let mut found: Vec<_> = postings
-            .map(|it| Share { amount: it.amount, target: Target::Posting(it.name()) })
-            .chain(
-                early.map(|it| Share { amount: it.amount, target: Target::Notified(name.clone()) }),
-            )
-            .collect();
-        found.extend(payouts_of(mirror, name, &item).await?);
-        if found.is_empty()
-            || found.iter().any(|new| shares.iter().any(|old| old.target == new.target))
-        {
-            return Err(refusal(format!(
-                "--with: `{name}` is named twice, or is no transfer, notified wire, payout or order that waits for an entry"
-            )));
+    if let ([other], None) = (with, account)
+        && known.open_items().any(|it| it.id == other && it.amount == -item.amount)
+    {
+        let amount = item.amount;
+        for (one, amount, other) in [(id, amount, other.as_str()), (other.as_str(), -amount, id)] {
+            let share = Share { amount, target: Target::Posting(other.to_owned()) };
+            run.register.known.decide_shares(one, vec![share]);
         }
-        shares.append(&mut found);
+        return Ok(());
     }
+    let mut shares = named_shares(mirror, known, &books, &item, with).await?;
     // Banks take their charges out of a return.
     if let ([Share { amount, target: Target::Payout(_) }], None, 1..) =
         (&mut shares[..], account, item.amount)
@@ -105,8 +97,43 @@ async fn explain(
         }
     }
     restore::mark_rows(mirror, (known, &books), &item, with, &shares).await?;
+    if let (Some(sender), Some(account), []) = (item.looks.sender, account, with)
+        && !run.rules.is_fallback(account)
+    {
+        senders::confirm(mirror, sender, account).await?;
+    }
     run.register.known.decide_shares(id, shares);
     Ok(())
+}
+
+async fn named_shares(
+    mirror: &Mirror,
+    known: &Known,
+    books: &Books,
+    item: &Item<'_>,
+    with: &[String],
+) -> Result<Vec<Share>, Failure> {
+    let mut shares = Vec::<Share>::new();
+    for name in with.iter().filter(|it| !restore::is_about_rows(it)) {
+        let postings = books.strays.iter().filter(|it| it.transfer == *name);
+        let early = books::notified(known).into_iter().filter(|it| it.id == name);
+        let mut found: Vec<_> = postings
+            .map(|it| Share { amount: it.amount, target: Target::Posting(it.name()) })
+            .chain(
+                early.map(|it| Share { amount: it.amount, target: Target::Notified(name.clone()) }),
+            )
+            .collect();
+        found.extend(payouts_of(mirror, name, item).await?);
+        if found.is_empty()
+            || found.iter().any(|new| shares.iter().any(|old| old.target == new.target))
+        {
+            return Err(refusal(format!(
+                "--with: `{name}` is named twice, or is no transfer, notified wire, payout or order that waits for an entry"
+            )));
+        }
+        shares.append(&mut found);
+    }
+    Ok(shares)
 }
 
 /// Fails if a debit could pay an open payout, whose money would then be taken twice.

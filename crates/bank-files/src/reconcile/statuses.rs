@@ -1,10 +1,13 @@
 //! Acts on what the bank says about payouts ahead of the statement: status reports, and notified debits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use app::exit::Failure;
 
+use super::evidence::may_be_payout;
+use super::notifications::payments;
 use super::report::{Finding, Kind, Report};
+use super::rules::Rules;
 use crate::formats::{Status, StatusReport, Verdict};
 use crate::mirror::{Mirror, each};
 use crate::payouts::{Milestone, Standing, is_of_our_form};
@@ -18,35 +21,14 @@ pub(super) struct Unanswered {
     pub(super) unknown: Vec<Unknown>,
 }
 
-/// Notes that the bank has accepted the order, so that a rejection of it is known to be about a copy.
-pub(super) async fn note_acceptance(
-    mirror: &Mirror,
-    statuses: &StatusReport,
-) -> Result<(), Failure> {
-    let all = statuses.payments.iter().chain([&statuses.order]);
-    let order = &statuses.order.reference;
-    if all.into_iter().any(|it| matches!(it.verdict(false), Verdict::Accepted | Verdict::Settled))
-        && is_of_our_form(order)
-    {
-        Milestone::Accepted.reach(mirror, order).await?;
-    }
-    Ok(())
-}
-
-/// Posts or releases the payouts of a status report.
+/// Posts or releases the payouts of a status report. `all` has the reports of the run.
 pub(super) async fn answer(
     mirror: &Mirror,
     (file, statuses): (&str, &StatusReport),
+    all: &[(&str, &StatusReport)],
     report: &mut Report,
 ) -> Result<Unanswered, Failure> {
-    let finding = |kind: Kind, status: &Status, why: &str| Finding {
-        id: Some(status.reference.clone()),
-        source: Some(format!("{file}, line {}", status.line)),
-        ..kind.finding(format!("{why} ({})", format!("{} {}", status.code, status.reason).trim()))
-    };
-    let (order, mut left, mut work) = (&statuses.order, Unanswered::default(), BTreeMap::new());
-    let is_accepted = is_of_our_form(&order.reference)
-        && Milestone::Accepted.is_reached(mirror, &order.reference).await?;
+    let (order, mut left) = (&statuses.order, Unanswered::default());
     let members = Standing::read_all(mirror, &order.reference).await?;
     let listed =
         each(&statuses.payments, async |it| Standing::read_all(mirror, &it.reference).await)
@@ -55,68 +37,131 @@ pub(super) async fn answer(
         .payments
         .iter()
         .zip(&listed)
-        .filter(|(_, found)| found.is_empty())
-        .map(|(it, _)| it);
-    let is_order_absent =
-        members.is_empty() && (listed.is_empty() || is_of_our_form(&order.reference));
-    for status in absent.chain(is_order_absent.then_some(order)) {
-        if !is_of_our_form(&status.reference) {
-            left.findings.push(finding(
-                Kind::OnlyAtBank,
-                status,
-                "no payout or order has this reference",
-            ));
-        } else if status.verdict(is_accepted) != Verdict::Rejected {
-            left.unknown.push(Unknown {
-                reference: status.reference.clone(),
-                date: mirror.today(),
-                item: None,
-            });
+        .filter(|(it, found)| found.is_empty() && !it.reference.is_empty());
+    let is_order_absent = members.is_empty()
+        && (statuses.payments.iter().all(|it| it.reference.is_empty())
+            || is_of_our_form(&order.reference));
+    for status in absent.map(|(it, _)| it).chain(is_order_absent.then_some(order)) {
+        let reference = status.reference.clone();
+        if !is_of_our_form(&reference) {
+            let finding =
+                finding(file, status, Kind::OnlyAtBank, "no payout or order has this reference");
+            left.findings.push(finding);
+        } else if status.verdict() != Verdict::Rejected {
+            left.unknown.push(Unknown { reference, date: mirror.today(), item: None });
         }
     }
-    for (status, payouts) in statuses.payments.iter().zip(listed) {
-        work.extend(payouts.into_iter().map(|it| (it.reference().to_owned(), (it, status))));
+    let work = verdicts(mirror, statuses, members, listed);
+    let orders: BTreeSet<_> = work.values().map(|(it, ..)| it.payout.order.as_str()).collect();
+    let is_related = |other: &StatusReport| {
+        orders.contains(other.order.reference.as_str())
+            || other.payments.iter().any(|it| work.contains_key(&it.reference))
+    };
+    let mut is_accepted =
+        all.iter().any(|(_, it)| *it != statuses && it.accepts() && is_related(it));
+    for it in &orders {
+        is_accepted |= Milestone::Accepted.is_reached(mirror, it).await?;
     }
-    // A bank may name only one payment of an order that it received twice.
-    let duplicate =
-        statuses.payments.iter().find(|it| it.verdict(is_accepted) == Verdict::Duplicate);
-    let rest =
-        duplicate.filter(|_| order.verdict(is_accepted) == Verdict::Rejected).unwrap_or(order);
-    for it in members {
-        work.entry(it.reference().to_owned()).or_insert((it, rest));
-    }
-    let steps = each(work.values(), async |(it, status)| {
+    let steps = each(work.values(), async |(it, status, verdict)| {
         let day = statuses.created.map_or(it.due, |day| day.max(it.earliest));
-        Box::pin(it.answer(mirror, status.verdict(is_accepted), day)).await
+        let verdict = match verdict {
+            Verdict::Rejected if is_accepted && it.is_held() => {
+                Verdict::Unclear("the bank has also accepted its order")
+            }
+            other => *other,
+        };
+        Box::pin(it.answer(mirror, verdict, &status.code, day)).await
     });
-    for ((it, status), step) in work.values().zip(steps.await?) {
+    for ((it, status, verdict), step) in work.values().zip(steps.await?) {
         match step.obstacle {
             Some(why) => {
                 let id = Some(it.reference().to_owned());
-                left.findings.push(Finding { id, ..finding(Kind::Different, status, &why) });
+                left.findings.push(Finding { id, ..finding(file, status, Kind::Different, &why) });
             }
             None if !step.is_new => {}
-            None if status.verdict(is_accepted) == Verdict::Settled => report.payouts_paid += 1,
+            None if *verdict == Verdict::Settled => report.payouts_paid += 1,
             None => report.payouts_released += 1,
         }
     }
+    // This comes last, so that a report which accepts a part of an order can release the rest.
+    let own = Some(order.reference.as_str()).filter(|it| is_of_our_form(it));
+    for it in orders
+        .iter()
+        .copied()
+        .chain(own)
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .filter(|_| statuses.accepts())
+    {
+        Milestone::Accepted.reach(mirror, it).await?;
+    }
     Ok(left)
+}
+
+fn finding(file: &str, status: &Status, kind: Kind, why: &str) -> Finding {
+    Finding {
+        id: Some(status.reference.clone()),
+        source: Some(format!("{file}, line {}", status.line)),
+        ..kind.finding(format!("{why} ({})", format!("{} {}", status.code, status.reason).trim()))
+    }
+}
+
+/// What the report says of each payout, by its reference. `listed` has the payouts of each of its lines.
+fn verdicts<'a>(
+    mirror: &Mirror,
+    StatusReport { order, payments, count, .. }: &'a StatusReport,
+    members: Vec<Standing>,
+    listed: Vec<Vec<Standing>>,
+) -> BTreeMap<String, (Standing, &'a Status, Verdict)> {
+    let (mut work, mut rest) =
+        (BTreeMap::<_, (Standing, &Status, Verdict)>::new(), (order, order.verdict()));
+    if rest.1 != Verdict::Pending && count.is_some_and(|it| it != members.len()) {
+        rest.1 = Verdict::CONTRADICTED;
+    }
+    for (status, payouts) in payments.iter().zip(listed) {
+        let verdict = status.verdict();
+        // A line that names no payout could be about any. And an order that is paid or rejected as a whole has no exceptions.
+        let is_exception =
+            verdict != order.verdict() && !matches!(order.verdict(), Verdict::Unclear(_));
+        if is_exception && (payouts.len() != 1 || order.verdict() != Verdict::Pending) {
+            rest = (status, Verdict::Unclear("a line of the status report may concern it"));
+        }
+        let Ok([it]) = <[Standing; 1]>::try_from(payouts) else { continue };
+        let is_plain = status.may_have_amount(it.amount(), mirror.currency)
+            && work.get(it.reference()).is_none_or(|(.., earlier)| *earlier == verdict);
+        work.insert(
+            it.reference().to_owned(),
+            (it, status, if is_plain { verdict } else { Verdict::CONTRADICTED }),
+        );
+    }
+    for it in members {
+        work.entry(it.reference().to_owned()).or_insert((it, rest.0, rest.1));
+    }
+    work
 }
 
 /// Posts the holds of the payouts whose own debit a notification shows. The statement's entry claims them later.
 pub(super) async fn post_notified(
     mirror: &Mirror,
+    rules: &Rules<'_>,
     statement: &Statement,
     report: &mut Report,
 ) -> Result<(), Failure> {
-    let all = statement.entries.iter().flat_map(|it| it.parts.iter().chain([it]));
-    let debits = all.filter(|it| it.amount < 0 && is_of_our_form(&it.end_to_end));
+    let all = statement.entries.iter().flat_map(payments);
+    let debits = all.filter(|it| {
+        it.amount < 0
+            && may_be_payout(it)
+            && is_of_our_form(&it.end_to_end)
+            && rules.caveat(it).is_none()
+    });
     let posted =
         each(
             debits,
             async |entry| match &Standing::read_all(mirror, &entry.end_to_end).await?[..] {
                 [it] if it.amount() == -entry.amount => {
-                    Ok(Box::pin(it.answer(mirror, Verdict::Settled, entry.date())).await?.is_new)
+                    Ok(Box::pin(it.answer(mirror, Verdict::Settled, "", entry.date()))
+                        .await?
+                        .is_new)
                 }
                 _ => Ok(false),
             },

@@ -112,6 +112,7 @@ fn movement(sightings: &[&Sighting], place: Option<(Mark, usize)>) -> Option<Mov
         is_exact: reference.is_some(),
         bank_reference: Mark::of_reference(&it.bank_reference),
         party,
+        sender: None,
         is_single: reference.is_some() || party.is_some(),
         is_batch: false,
     };

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use client::AccountId;
+
 use super::earlier::Earlier;
 use super::looks::{Looks, Mark};
 use super::record::{
@@ -125,12 +127,28 @@ impl Known {
     }
 
     /// The account that an item was booked to as a whole.
-    pub(crate) fn account_of(&self, item: &str) -> Option<String> {
+    pub(crate) fn account_of(&self, item: &str) -> Option<AccountId> {
         match self.decisions.get(item)?.shares().as_slice() {
-            [Share { target: Target::Account(account), .. }] => Some(account.clone()),
+            [Share { target: Target::Account(account), .. }] => account.parse().ok(),
             [Share { target: Target::Notified(early), .. }] => self.account_of(early),
             _ => None,
         }
+    }
+
+    /// The item with which this one cancels out, as a wire does with its reversal.
+    pub(crate) fn cancelled_by(&self, item: &str) -> Option<String> {
+        match self.decisions.get(item)?.shares().pop()?.target {
+            Target::Posting(other) if self.decisions.contains_key(&other) => Some(other),
+            _ => None,
+        }
+    }
+
+    /// How many more bookings of this amount the account has than of its opposite.
+    pub(crate) fn surplus(&self, account: AccountId, amount: i128) -> i128 {
+        let own = Target::Account(account.to_string());
+        let alike = self.decisions.values().filter(|it| it.amount.abs() == amount.abs());
+        let shares = alike.flat_map(Decision::shares).filter(|it| it.target == own);
+        shares.map(|it| it.amount / amount).sum()
     }
 
     /// The unknown references that nobody has settled.

@@ -40,6 +40,9 @@ pub(crate) struct Looks {
     pub(crate) bank_reference: Option<Mark>,
     /// So few bits of the counterparty's account that they identify nobody.
     pub(crate) party: Option<u16>,
+    /// Enough bits of a sender's account to know it again, and too few to work it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) sender: Option<u32>,
     /// It names a sender or a reference, so it is not the sum of a batch.
     pub(crate) is_single: bool,
     pub(crate) is_batch: bool,
@@ -71,9 +74,20 @@ impl Looks {
             is_exact: exact.is_some(),
             bank_reference: Mark::of_reference(&entry.bank_reference),
             party,
+            sender: Self::sender_of(entry)
+                .filter(|_| entry.amount > 0 && !entry.is_return && !is_batch),
             is_single: !is_batch && (reference.is_some() || party.is_some()),
             is_batch,
         }
+    }
+
+    pub(crate) fn sender_of(entry: &Entry) -> Option<u32> {
+        let account = Some(&entry.party_account).filter(|it| !it.is_empty())?;
+        u32::from_str_radix(clip(&digest(account), 6), 16).ok()
+    }
+
+    pub(crate) fn share_bank_reference(&self, other: &Self) -> bool {
+        self.bank_reference.is_some() && self.bank_reference == other.bank_reference
     }
 
     pub(super) fn party_of(account: &str) -> Option<u16> {

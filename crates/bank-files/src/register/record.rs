@@ -138,7 +138,7 @@ pub(crate) struct Share {
 pub(crate) enum Target {
     /// It is transferred to or from this account.
     Account(String),
-    /// The books have it already, as this posting.
+    /// The books have it already, as this posting. Or it is the item with which this one cancels out.
     Posting(String),
     /// The books have it already, as this item of a notification.
     Notified(String),

@@ -67,7 +67,7 @@ impl Booking {
 
 #[derive(Clone, Debug)]
 pub(super) struct Habits {
-    /// It passes on every sender's reference, lists each batch, and never renumbers.
+    /// It passes on every sender's reference, lists each batch, and never renumbers. Its customers quote their references.
     pub(super) keeps_references: bool,
     pub(super) quotes_payouts: bool,
     statements: Style,
@@ -124,6 +124,8 @@ pub(super) struct Bank {
     pub(super) habits: Habits,
     rng: StdRng,
     writer: Writer,
+    /// Those of `CUSTOMERS`.
+    references: Vec<String>,
     /// In the order of the balance.
     pub(super) booked: Vec<Booking>,
     /// Sent or accepted, and not booked yet.
@@ -137,12 +139,13 @@ pub(super) struct Bank {
 }
 
 impl Bank {
-    pub(super) fn new(seed: u64, first_day: &str) -> Self {
+    pub(super) fn new(seed: u64, first_day: &str, references: Vec<String>) -> Self {
         let mut rng = StdRng::seed_from_u64(seed);
         Self {
             habits: Habits::draw(&mut rng),
             rng,
             writer: Writer::new(first_day),
+            references,
             booked: Vec::new(),
             pending: Vec::new(),
             serials: 0,
@@ -237,8 +240,11 @@ impl Bank {
 
     fn wire(&mut self, number: usize) -> Payment {
         let rng = &mut self.rng;
-        let sender = rng.random_range(0..=CUSTOMERS.len());
+        let is_careful = self.habits.keeps_references;
+        let sender = rng.random_range(0..CUSTOMERS.len() + usize::from(!is_careful));
         let customer = CUSTOMERS.get(sender);
+        let quoted = self.references.get(sender).filter(|_| is_careful || rng.random_bool(0.5));
+        let quoted = quoted.map(|it| format!(" {it}")).unwrap_or_default();
         // The filler moves the customer's number across the ends of the bank's lines.
         let filler = &"Top up for the wallet that we have with you, with our best regards "
             [..rng.random_range(0..66)];
@@ -253,7 +259,9 @@ impl Bank {
                 _ => format!("E2E{:05}X{number}", self.serials),
             },
             party: format!("DE0210010010000100{sender}00{sender}"),
-            text: format!("{filler} {} thanks", customer.unwrap_or(&"gift")).trim().to_owned(),
+            text: format!("{filler} {}{quoted} thanks", customer.unwrap_or(&"gift"))
+                .trim()
+                .to_owned(),
             payout: None,
         }
     }
@@ -293,6 +301,7 @@ impl Bank {
         if !self.messages.insert(order.to_owned()) {
             let reasons = [
                 "<Rsn><Cd>DU01</Cd></Rsn>",
+                "<Rsn><Cd>DT01</Cd></Rsn>",
                 "<AddtlInf>17;Duplicate MsgId</AddtlInf>",
                 "<AddtlInf>Tiedosto on jo saapunut</AddtlInf>",
             ];

@@ -6,16 +6,19 @@ use std::rc::Rc;
 
 use app::exit::{self, Failure};
 use bank_files::cluster::{self, Cluster, Command, Hold, Outcome, Text};
-use bank_files::{Answer, BankFile, Day, Filing, Mirror, Profile};
-use client::{AccountId, Currency, HoldState, Time, ValueDate};
+use bank_files::{Acceptance, Answer, BankFile, Day, Filing, Mirror, Profile};
+use client::{AccountId, Currency, HoldState, Time, ValueDate, WireReference};
 use futures::FutureExt;
 use serde_json::{Value, json};
 use spreadsheet::{Options, TotalsRow};
 use tempfile::TempDir;
 
-use super::bank::FUNDS;
-use super::files::File;
+use super::bank::{CUSTOMERS, FUNDS};
+use super::files::{File, IBAN};
 use super::month::{self, Posting, Product};
+
+/// When each account was opened.
+const OPENED_AT: Time = Time(1_800_000_000_000);
 
 #[derive(Clone, Default)]
 pub(super) struct State {
@@ -151,6 +154,10 @@ impl Cluster for Link {
         Ok((before.iter().map(|it| it.amount).sum(), since))
     }
 
+    async fn accounts_opened_at(&self, time: Time) -> Result<Vec<AccountId>, Failure> {
+        Ok(ids().take(CUSTOMERS.len()).filter(|_| time == OPENED_AT).collect())
+    }
+
     async fn check_account(&self, _: AccountId) -> Result<(), Failure> {
         Ok(())
     }
@@ -159,7 +166,11 @@ impl Cluster for Link {
 pub(super) struct Memory {
     pub(super) state: Rc<RefCell<State>>,
     backup: Option<State>,
-    profile: Profile,
+    pub(super) profile: Profile,
+    /// The files that `takes` has parsed, by name.
+    parsed: HashMap<String, BankFile>,
+    accepted: Option<String>,
+    pub(super) except: Vec<String>,
     pub(super) accounts: BTreeMap<String, AccountId>,
     folder: TempDir,
 }
@@ -168,15 +179,20 @@ fn day(date: &str) -> Day {
     date.parse::<ValueDate>().unwrap().into()
 }
 
+fn ids() -> impl Iterator<Item = AccountId> {
+    (1..).map(|it| format!("acc_01920000000070008000000000{it:03}001").parse().unwrap())
+}
+
 impl Memory {
     pub(super) fn new() -> Self {
-        let ids =
-            (1..).map(|it| format!("acc_01920000000070008000000000{it:03}001").parse().unwrap());
         let mut memory = Self {
             state: Rc::default(),
             backup: None,
+            parsed: HashMap::new(),
+            accepted: None,
+            except: Vec::new(),
             profile: Profile::parse(&month::profile()).unwrap(),
-            accounts: month::accounts().into_iter().chain(["bank".to_owned()]).zip(ids).collect(),
+            accounts: month::accounts().into_iter().chain(["bank".to_owned()]).zip(ids()).collect(),
             folder: tempfile::tempdir().unwrap(),
         };
         for account in ["seller", "fees"] {
@@ -246,17 +262,43 @@ impl Product for Memory {
         self.state.borrow_mut().today = day(date);
     }
 
+    fn references(&self) -> Vec<String> {
+        ids()
+            .take(CUSTOMERS.len())
+            .map(|it| WireReference::new(it, OPENED_AT).to_string())
+            .collect()
+    }
+
+    fn takes(&mut self, file: &File) -> bool {
+        let parsed = BankFile::parse(file.name.clone(), file.text.as_bytes(), None).ok();
+        let today = self.state.borrow().today;
+        let is_due = |day: Day| ValueDate::from(day).days() <= ValueDate::from(today).days() + 60;
+        let own = parsed.filter(|it| {
+            it.content.statements.iter().all(|it| {
+                it.account.replace(' ', "") == IBAN && it.entries.iter().all(|it| is_due(it.date()))
+            })
+        });
+        own.map(|it| self.parsed.insert(file.name.clone(), it)).is_some()
+    }
+
+    fn accept_next(&mut self, list: &str) {
+        self.accepted = Some(list.to_owned());
+    }
+
     fn kill_next(&mut self, point: u32) {
         self.state.borrow_mut().fuse = Some(point % 40);
     }
 
     fn reconcile(&mut self, files: &[&File]) -> Option<(Value, bool)> {
-        let files = files
-            .iter()
-            .map(|it| BankFile::parse(it.name.clone(), it.text.as_bytes(), None).unwrap());
+        let parse = |it: &File| BankFile::parse(it.name.clone(), it.text.as_bytes(), None).unwrap();
+        let files =
+            files.iter().map(|it| self.parsed.remove(&it.name).unwrap_or_else(|| parse(it)));
         let files: Vec<_> = files.collect();
+        let (list, except) = (self.accepted.take(), std::mem::take(&mut self.except));
         let report = self.command(async |mirror, resolve| {
-            Box::pin(bank_files::reconcile(mirror, &self.profile, &files, resolve)).await
+            let acceptance = list.as_deref().map(|list| Acceptance { list, except: &except });
+            Box::pin(bank_files::reconcile(mirror, &self.profile, &files, acceptance, resolve))
+                .await
         });
         unless_killed(report).map(|it| (json!(it), it.is_reconciled()))
     }

@@ -10,7 +10,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 
-use super::bank::{AMOUNTS, Bank, Booking, CUSTOMERS, PAYEES, values};
+use super::bank::{AMOUNTS, Bank, Booking, CUSTOMERS, PAYEES, Payment, values};
 use super::files::{File, IBAN, decimal};
 use super::operator;
 
@@ -23,6 +23,15 @@ const PAUSE_DAYS: i64 = 7;
 /// `paycore bank`, with the accounts of [`accounts`].
 pub(super) trait Product {
     fn begin_day(&mut self, date: &str);
+
+    /// The wire references of `CUSTOMERS`.
+    fn references(&self) -> Vec<String>;
+
+    /// Whether `reconcile` takes the file.
+    fn takes(&mut self, file: &File) -> bool;
+
+    /// Has the next `reconcile` accept a list of proposals.
+    fn accept_next(&mut self, list: &str);
 
     /// Kills the next command, at a point that depends on the number.
     fn kill_next(&mut self, point: u32);
@@ -43,11 +52,6 @@ pub(super) trait Product {
     fn postings(&mut self) -> Vec<Posting>;
 
     fn held(&mut self) -> i64;
-
-    /// Below feature level 5, a payout counts on the day of the run.
-    fn dates_payouts(&self) -> bool {
-        true
-    }
 
     fn back_up(&mut self) {}
 
@@ -102,12 +106,14 @@ pub(super) struct Month {
     /// The orders that have appeared since the last restore.
     orders: BTreeSet<String>,
     restored_on: Option<i64>,
+    /// The reversals that have cancelled out with their wires, as the postings that they stand for.
+    cancelled: BTreeMap<(usize, usize), Posting>,
 }
 
 impl Month {
-    pub(super) fn new(seed: u64, first_day: &str) -> Self {
+    pub(super) fn new(seed: u64, first_day: &str, product: &impl Product) -> Self {
         Self {
-            bank: Bank::new(seed, first_day),
+            bank: Bank::new(seed, first_day, product.references()),
             seed,
             rng: StdRng::seed_from_u64(!seed),
             is_traced: std::env::var_os("PAYCORE_TEST_SEED").is_some(),
@@ -117,6 +123,7 @@ impl Month {
             tables: Vec::new(),
             orders: BTreeSet::new(),
             restored_on: None,
+            cancelled: BTreeMap::new(),
         }
     }
 
@@ -132,15 +139,17 @@ impl Month {
         let mut own = StdRng::seed_from_u64(self.seed.rotate_left(32));
         let rng = if self.bank.habits.quotes_payouts { &mut self.rng } else { &mut own };
         let backup_day = rng.random_bool(0.4).then(|| rng.random_range(1..9));
-        let mut was_restored = false;
+        let (mut was_restored, mut cancelled) = (false, BTreeMap::new());
         for day in 0..DAYS {
             let date = self.bank.date(day);
             product.begin_day(&date);
             if Some(day) == backup_day {
                 product.back_up();
+                cancelled = self.cancelled.clone();
             }
             if Some(day - 4) == backup_day && product.restore() {
                 self.trace(format_args!("restore"));
+                self.cancelled = std::mem::take(&mut cancelled);
                 was_restored = !self.tables.is_empty();
                 (self.stated, self.orders, self.restored_on) =
                     (BTreeSet::new(), BTreeSet::new(), Some(day));
@@ -197,6 +206,21 @@ impl Month {
         Ok(())
     }
 
+    /// What the entry of a finding really is.
+    pub(super) fn payments_of(&self, finding: &Value) -> &[Payment] {
+        let (name, line) = finding["source"].as_str().unwrap().split_once(", line ").unwrap();
+        let file = self.files.iter().find(|it| it.name == name).unwrap();
+        &file.truth[&line.parse().unwrap()]
+    }
+
+    pub(super) fn postings(&self, product: &mut impl Product) -> Vec<Posting> {
+        let pairs = self
+            .cancelled
+            .values()
+            .flat_map(|it| [Posting { amount: -it.amount, ..it.clone() }, it.clone()]);
+        product.postings().into_iter().chain(pairs).collect()
+    }
+
     pub(super) fn read_all(&mut self, product: &mut impl Product) -> Result<Value, String> {
         self.files.append(&mut self.delayed);
         Ok(self.reconcile(product, &Vec::from_iter(0..self.files.len()))?.unwrap())
@@ -214,7 +238,12 @@ impl Month {
             "=== reconcile {names:?}: {}",
             result.as_ref().map_or(&Value::Null, |it| &it.0)
         ));
-        let postings = product.postings();
+        for it in result.iter().filter_map(|it| it.0["cancelled"].as_array()).flatten() {
+            let Payment { id, account, amount, .. } = self.payments_of(it)[0].clone();
+            let date = it["debit"].as_str().unwrap()[..10].to_owned();
+            self.cancelled.insert(id, Posting { id: String::new(), account, amount, date });
+        }
+        let postings = self.postings(product);
         self.trace(format_args!("postings: {postings:?}"));
         let booked = sums(postings.into_iter().map(|it| (it.account, it.amount)));
         let moved = truth(self.bank.all());

@@ -23,7 +23,7 @@ pub(super) fn close(
         let findings = report["findings"].as_array().unwrap();
         // An entry may be a repeat of one that is open, and a payout may be overdue because its debit is.
         let turn = |it: &Value| match it["kind"].as_str().unwrap() {
-            "not_booked" | "only_in_books" | "missing_statement" => None,
+            "only_in_books" | "missing_statement" => None,
             "overdue" => Some(2),
             "restored" => Some(3),
             _ if it["source"].as_str().is_none_or(|it| it.starts_with("status")) => Some(2),
@@ -36,7 +36,7 @@ pub(super) fn close(
         let mut due: Vec<_> = findings.iter().filter(|it| turn(it) == Some(first)).collect();
         if first == 1 {
             // An equal payment of another week must not make a repeat look new.
-            let postings = product.postings();
+            let postings = month.postings(product);
             due.sort_by_cached_key(|it| {
                 [0, 1, 2]
                     .into_iter()
@@ -65,12 +65,6 @@ fn is_maybe_repeat(finding: &Value) -> bool {
     finding["detail"].as_str().unwrap().contains("another report")
 }
 
-fn payments_of<'a>(month: &'a Month, finding: &Value) -> &'a [Payment] {
-    let (name, line) = finding["source"].as_str().unwrap().split_once(", line ").unwrap();
-    let file = month.files.iter().find(|it| it.name == name).unwrap();
-    &file.truth[&line.parse().unwrap()]
-}
-
 /// Whether the books lack each of the finding's payments within so many days of it.
 fn is_lacking(month: &Month, postings: &[Posting], finding: &Value, days: i32) -> bool {
     let date = |text: &str| text.parse::<Date>().unwrap();
@@ -82,7 +76,7 @@ fn is_lacking(month: &Month, postings: &[Posting], finding: &Value, days: i32) -
         .iter()
         .filter(|it| [it.day, it.value_day].iter().any(|day| is_near(&month.bank.date(*day))));
     let moved: Vec<_> = near.flat_map(Booking::shares).collect();
-    payments_of(month, finding).iter().all(|Payment { account, amount, .. }| {
+    month.payments_of(finding).iter().all(|Payment { account, amount, .. }| {
         let booked = postings
             .iter()
             .filter(|it| (&it.account, it.amount) == (account, *amount) && is_near(&it.date));
@@ -101,11 +95,11 @@ fn answer(
     by_hand: &mut BTreeSet<(usize, usize)>,
 ) -> bool {
     let id = finding["id"].as_str().unwrap();
-    let payments = payments_of(month, finding);
+    let payments = month.payments_of(finding);
     // Another file may have listed the first payment of this batch.
     let sum: i64 = payments.iter().map(|it| it.amount).sum();
     let payments = &payments[usize::from(finding["amount"] != sum)..];
-    let postings = product.postings();
+    let postings = month.postings(product);
     let mut lacking = lacking(month, &postings);
     // The wires that notifications have booked, and that no entry has yet.
     let candidates = all
@@ -178,7 +172,7 @@ fn lacking(month: &Month, postings: &[Posting]) -> BTreeMap<(String, i64), i64> 
 }
 
 fn check_end(month: &Month, product: &mut impl Product, report: &Value) -> Result<(), String> {
-    let (postings, closing) = (product.postings(), &report["closing"]);
+    let (postings, closing) = (month.postings(product), &report["closing"]);
     let (booked, moved) =
         (sums(postings.iter().map(|it| (it.account.clone(), it.amount))), truth(month.bank.all()));
     if report["findings"] != Value::Array(Vec::new()) || closing["bank"] != closing["books"] {
@@ -196,7 +190,7 @@ fn check_end(month: &Month, product: &mut impl Product, report: &Value) -> Resul
             .filter(|booking| booking.payments.iter().any(|own| own.amount == it.amount));
         payouts.any(|booking| month.bank.date(booking.day) == it.date)
     };
-    let is_exact = month.bank.habits.keeps_references && product.dates_payouts();
+    let is_exact = month.bank.habits.keeps_references;
     match postings
         .iter()
         .filter(|it| is_exact && it.account == "seller")

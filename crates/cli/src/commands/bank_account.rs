@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use app::Invocation;
 use app::exit::{self, Failure, Verdict};
-use bank_files::{Answer, BankFile, Filing, Mirror, Profile};
+use bank_files::{Acceptance, Answer, BankFile, Filing, Mirror, Profile};
 use clap::Subcommand;
 use client::ValueDate;
 use encoding_rs::Encoding;
@@ -45,9 +45,9 @@ struct Files {
     encoding: Option<&'static Encoding>,
 }
 
-/// Match a bank's files with the books, book wires by rules, and settle payouts
+/// Match a bank's files with the books, book what they prove, and propose the rest
 ///
-/// Files may repeat, overlap and come in any order. Exits with 1 if anything is in doubt, a payout is overdue, or the books and the bank differ.
+/// Files may repeat, overlap and come in any order. Exits with 1 if anything is proposed or in doubt, a payout is overdue, or the books and the bank differ.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore bank reconcile examples/statement.sta --profile examples/bank.toml"
@@ -58,6 +58,12 @@ struct Reconcile {
     /// TOML file that names the bank account, its external account and the rules
     #[arg(long, value_name = "FILE")]
     profile: PathBuf,
+    /// Book the proposals that an earlier run on these files has shown under this id
+    #[arg(long, value_name = "LIST")]
+    accept: Option<String>,
+    /// Leave this entry's proposal open. Repeat it for several
+    #[arg(long, value_name = "ID", requires = "accept")]
+    except: Vec<String>,
 }
 
 /// Settle a finding of `bank reconcile`
@@ -72,10 +78,10 @@ struct Settle {
     /// The finding's id
     #[arg(value_name = "ID")]
     id: String,
-    /// Book the entry to this account. With --with, book the rest of its amount
+    /// Book the entry to this account, which confirms its sender. With --with, book the rest of its amount
     #[arg(long, value_name = "ACCOUNT", group = "answer")]
     account: Option<String>,
-    /// A transfer, notified wire, payout or order that the entry is, or includes. Repeat it for several
+    /// A transfer, notified wire, payout or order that the entry is or includes, or an open entry that it reverses. Repeat it for several
     #[arg(long, value_name = "ID", group = "answer")]
     with: Vec<String>,
     /// Drop an entry that repeats another, accept a posting or a gap, or release a payout that the bank will not pay
@@ -94,7 +100,7 @@ struct Settle {
     after_help = "Example:\n  paycore bank payout examples/payouts.csv --profile examples/bank.toml --out outbox"
 )]
 struct Payout {
-    /// CSV or .xlsx file with the columns id, payer, name, bank_account and amount, and optionally bic, memo, address_street, address_postcode, address_town and address_country
+    /// CSV or .xlsx file with the columns id, payer, name, bank_account and amount, and optionally bic, memo, reference, address_street, address_postcode, address_town and address_country
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// TOML file that names the bank account and its external account
@@ -141,16 +147,22 @@ async fn reconcile(args: &Reconcile, context: &CliContext<'_>) -> Result<(), Fai
     let (profile, files) = (Profile::load(&args.profile)?, args.files.read()?);
     let resolve = |name: &str| context.account(name);
     let mirror = Mirror::open(context.connect().await?, &profile, &resolve).await?;
-    let report = Box::pin(bank_files::reconcile(&mirror, &profile, &files, &resolve))
+    let acceptance = args.accept.as_deref().map(|list| Acceptance { list, except: &args.except });
+    let report = Box::pin(bank_files::reconcile(&mirror, &profile, &files, acceptance, &resolve))
         .await
         .map_err(resumable)?;
     context.screen().show(&view::reconciliation(&report, mirror.currency))?;
     if !report.is_reconciled() {
-        return Err(Failure::verdict(Verdict::Violated, "the books and the bank differ").with_hint(if report.findings.is_empty() {
-            "the cause is before these files: run the earlier ones again, or book the opening balance with --value-date"
-        } else {
-            "resolve what is listed, or answer it with `paycore bank settle`"
-        }));
+        let hint = match &report.proposals {
+            Some(list) => format!(
+                "review the proposals, and run the same files with --accept {list}; answer other findings with `paycore bank settle`"
+            ),
+            None if report.findings.is_empty() => "the cause is before these files: run the earlier ones again, or book the opening balance with --value-date".to_owned(),
+            None => "resolve what is listed, or answer it with `paycore bank settle`".to_owned(),
+        };
+        return Err(
+            Failure::verdict(Verdict::Violated, "the books and the bank differ").with_hint(hint)
+        );
     }
     Ok(())
 }

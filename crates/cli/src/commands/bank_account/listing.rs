@@ -4,7 +4,7 @@ use std::io::{self, BufWriter, Write};
 
 use app::exit::Failure;
 use app::output::{Format, Screen, one_line};
-use bank_files::{BankFile, Content, Entry, Statement};
+use bank_files::{BankFile, Entry, Statement};
 use client::Currency;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
@@ -48,13 +48,11 @@ impl Write for Escaped<'_> {
 fn text(files: &[BankFile], out: &mut impl Write) -> io::Result<()> {
     let mut add = |line: String| writeln!(out, "{}", one_line(line.trim_end()));
     for file in files {
-        match &file.content {
-            Content::Statements(all) => all.iter().try_for_each(|it| statement(it, &mut add))?,
-            Content::Statuses(report) => {
-                for it in [&report.order].into_iter().chain(&report.payments) {
-                    add(format!("pain.002 · {} {} {}", it.reference, it.code, it.reason))?;
-                }
-            }
+        file.content.statements.iter().try_for_each(|it| statement(it, &mut add))?;
+        for it in
+            file.content.statuses.iter().flat_map(|it| [&it.order].into_iter().chain(&it.payments))
+        {
+            add(format!("pain.002 · {} {} {}", it.reference, it.code, it.reason))?;
         }
     }
     Ok(())
@@ -87,15 +85,15 @@ impl Serialize for Listing<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (mut statements, mut statuses) = (Vec::new(), Vec::new());
         for file in self.0 {
-            match &file.content {
-                Content::Statements(all) => statements.extend(all.iter().map(StatementJson)),
-                Content::Statuses(report) => {
-                    let all = [&report.order].into_iter().chain(&report.payments);
-                    statuses.extend(all.map(|it| {
-                        json!({"reference": it.reference, "status": it.code, "reason": it.reason})
-                    }));
-                }
-            }
+            statements.extend(file.content.statements.iter().map(StatementJson));
+            let all = file
+                .content
+                .statuses
+                .iter()
+                .flat_map(|it| [&it.order].into_iter().chain(&it.payments));
+            statuses.extend(all.map(
+                |it| json!({"reference": it.reference, "status": it.code, "reason": it.reason}),
+            ));
         }
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry("statements", &statements)?;
@@ -136,6 +134,8 @@ struct EntryJson<'a> {
     counterparty: &'a str,
     text: &'a str,
     is_return: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unknown_code: Option<&'a str>,
     parts: EntriesJson<'a>,
 }
 
@@ -150,6 +150,7 @@ impl Serialize for EntriesJson<'_> {
             counterparty: &it.party_account,
             text: &it.text,
             is_return: it.is_return,
+            unknown_code: it.unknown_code.as_deref(),
             parts: EntriesJson(&it.parts),
         }))
     }

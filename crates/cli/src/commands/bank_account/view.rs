@@ -1,7 +1,7 @@
 //! The reports of `paycore bank`.
 
 use app::output::one_line;
-use bank_files::{PayoutReport, Report};
+use bank_files::{Kind, PayoutReport, Report};
 use client::Currency;
 use serde_json::{Value, json};
 
@@ -44,15 +44,28 @@ pub(super) fn reconciliation(report: &Report, currency: Currency) -> View {
     if report.waiting > 0 {
         lines.push(format!("notified: {} waiting for their statement", report.waiting));
     }
+    lines.extend(report.cancelled.iter().map(|it| {
+        format!(
+            "cancelled out: {} · {} and {} · {}",
+            currency.display(it.amount),
+            it.credit,
+            it.debit,
+            it.source
+        )
+    }));
     for it in &report.findings {
         let amount = it.amount.map(|minor| currency.display(minor));
         let facts: Vec<_> =
             [&it.date, &amount, &it.id, &it.source].into_iter().flatten().cloned().collect();
-        lines.push(format!("{}: {}: {}", it.kind.name(), facts.join(" · "), it.detail));
-        if !it.candidates.is_empty() {
-            lines.push(format!("  candidates: {}", it.candidates.join(", ")));
+        let (facts, candidates) = (facts.join(" · "), it.candidates.join(", "));
+        if it.kind == Kind::Proposed {
+            lines.push(format!("proposed for {candidates}: {facts}: {}", it.detail));
+        } else {
+            lines.push(format!("{}: {facts}: {}", it.kind.name(), it.detail));
+            lines.extend((!candidates.is_empty()).then(|| format!("  candidates: {candidates}")));
         }
     }
+    lines.extend(report.proposals.iter().map(|it| format!("list of these proposals: {it}")));
     lines.extend(report.closing.iter().map(|it| {
         let [bank, books] = [it.bank, it.books].map(|minor| currency.display(minor));
         let timing = match it.timing_difference {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::model::{camt053, camt054, entry};
-use super::tenant::{Tenant, column};
+use super::tenant::{FAR, Tenant, column};
 use crate::support::{Cluster, until};
 
 fn has(path: &Path, secret: &str) -> bool {
@@ -21,14 +21,14 @@ fn a_backup_has_no_text_and_an_erased_wallet_stays_reconciled() {
     let cluster = Cluster::builder().shards(2).start();
     cluster.introduced();
     let tenant = Tenant::of(cluster, "0");
-    let wires = [entry(3, 40, "Zqxjkvbwref", "C-2 Wyvernquartz")];
+    let wires = [entry(3, 40, "Zqxjkvbwref", &format!("{FAR} Wyvernquartz"))];
     let (notice, statement) = (camt054(&wires), camt053(0, &wires));
     tenant.reconcile(&[&notice], &[]);
     tenant.reconcile(&[&statement], &[]);
     let table =
         "id,payer,amount,name,bank_account\n7,acc_far,40,Jorvik Plumbago,DE02120300000000202051\n";
     tenant.write("out.csv", table);
-    let pay = "bank payout out.csv --profile bank.toml --out outbox --date 2025-03-04";
+    let pay = "bank payout out.csv --profile bank.toml --out outbox";
     let paid = tenant.0.json(pay);
     let debit =
         camt053(40, &[entry(4, -40, column(&paid["payouts"], "reference")[0], "Jorvik Plumbago")]);

@@ -2,6 +2,10 @@
 
 #[path = "../../../../bank-files/tests/bank_model/bank.rs"]
 mod bank;
+#[path = "../../../../bank-files/tests/bank_model/blind.rs"]
+mod blind;
+#[path = "../../../../bank-files/tests/bank_model/changes.rs"]
+mod changes;
 #[path = "../../../../bank-files/tests/bank_model/files.rs"]
 mod files;
 #[path = "../../../../bank-files/tests/bank_model/month.rs"]
@@ -14,8 +18,10 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use client::{Time, WireReference};
 use serde_json::Value;
 
+use self::blind::Sample;
 use self::files::{File, decimal};
 use self::month::{Month, Posting, Product, Tally};
 use super::tenant::Tenant;
@@ -30,6 +36,7 @@ struct Processes {
     upgrade: Option<&'static str>,
     is_upgraded: bool,
     kill: Option<u32>,
+    accepted: Option<String>,
     last_run: Duration,
 }
 
@@ -46,7 +53,15 @@ impl Processes {
             (opened["account"].as_str().unwrap().to_owned(), name)
         });
         let (names, last_run) = (names.collect(), Duration::ZERO);
-        let mut all = Self { tenant, names, upgrade, is_upgraded: false, kill: None, last_run };
+        let mut all = Self {
+            tenant,
+            names,
+            upgrade,
+            is_upgraded: false,
+            kill: None,
+            accepted: None,
+            last_run,
+        };
         for account in ["seller", "fees"] {
             all.transfer(account, bank::FUNDS, "2027-01-01");
         }
@@ -88,6 +103,28 @@ impl Product for Processes {
         }
     }
 
+    /// They are worked out here, since an earlier release does not show them.
+    fn references(&self) -> Vec<String> {
+        let reference = |customer: &&str| {
+            let shown =
+                self.tenant.0.json(&format!("account show acc_{}", customer.to_lowercase()));
+            let time: jiff::Timestamp = shown["open_time"].as_str().unwrap().parse().unwrap();
+            let id = shown["account"].as_str().unwrap().parse().unwrap();
+            WireReference::new(id, Time(time.as_millisecond().cast_unsigned())).to_string()
+        };
+        bank::CUSTOMERS.iter().map(reference).collect()
+    }
+
+    fn takes(&mut self, file: &File) -> bool {
+        self.tenant.write(&file.name, &file.text);
+        let (code, out, _) = self.tenant.0.run(&format!("bank read {}", file.name));
+        code == 0 && (out.contains(files::IBAN) || out.contains("pain.002"))
+    }
+
+    fn accept_next(&mut self, list: &str) {
+        self.accepted = Some(format!("--accept {list}"));
+    }
+
     fn kill_next(&mut self, point: u32) {
         self.kill = Some(point);
     }
@@ -95,7 +132,8 @@ impl Product for Processes {
     fn reconcile(&mut self, files: &[&File]) -> Option<(Value, bool)> {
         files.iter().for_each(|it| self.tenant.write(&it.name, &it.text));
         let names: Vec<_> = files.iter().map(|it| it.name.as_str()).collect();
-        let (report, code) = self.run(&format!("bank reconcile {}", names.join(" ")))?;
+        let flag = self.accepted.take().unwrap_or_default();
+        let (report, code) = self.run(&format!("bank reconcile {} {flag}", names.join(" ")))?;
         Some((report, code == 0))
     }
 
@@ -139,14 +177,11 @@ impl Product for Processes {
     fn held(&mut self) -> i64 {
         self.tenant.balance("acc_seller")[1]
     }
-
-    fn dates_payouts(&self) -> bool {
-        self.upgrade.is_none()
-    }
 }
 
 fn run(seed: u64, program: &Path, upgrade: Option<&'static str>) -> Result<Tally, String> {
-    let result = Month::new(seed, FIRST_DAY).run(&mut Processes::start(program, upgrade));
+    let mut processes = Processes::start(program, upgrade);
+    let result = Month::new(seed, FIRST_DAY, &processes).run(&mut processes);
     match &result {
         Ok(Tally { entries, by_hand }) => {
             eprintln!("seed {seed}: {entries} entries, {by_hand} by hand");
@@ -156,19 +191,27 @@ fn run(seed: u64, program: &Path, upgrade: Option<&'static str>) -> Result<Tally
     result
 }
 
+fn change_blindly(seed: u64, program: &Path) -> Result<usize, String> {
+    let mut processes = Processes::start(program, None);
+    let result = Sample::new(seed, &mut processes).try_changed(seed, 0.05, &mut processes);
+    eprintln!("seed {seed}: {result:?}");
+    result
+}
+
 #[test]
 #[ignore = "slow; run by `make full`"]
 fn modelled_months_end_as_at_the_bank() {
     for seed in 0..6 {
         run(seed, BINARY.as_ref(), None).unwrap();
+        change_blindly(seed, BINARY.as_ref()).unwrap();
     }
 }
 
-/// `PAYCORE_RELEASED` is the last release whose matching guessed.
+/// `PAYCORE_RELEASED` is the last release that booked by a wire's text.
 mod released {
-    use super::{PathBuf, run};
+    use super::{PathBuf, change_blindly, run};
 
-    const SEEDS: std::ops::Range<u64> = 0..12;
+    const SEEDS: std::ops::Range<u64> = 0..5;
 
     fn program() -> PathBuf {
         std::fs::canonicalize(std::env::var_os("PAYCORE_RELEASED").unwrap()).unwrap()
@@ -176,10 +219,9 @@ mod released {
 
     #[test]
     #[ignore = "needs PAYCORE_RELEASED; run by hand"]
-    fn the_model_finds_its_faults() {
-        let faults = SEEDS.filter_map(|seed| run(seed, &program(), None).err());
-        let is_money = |it: &String| it.contains("more than the bank") || it.contains("twice");
-        assert!(faults.filter(is_money).count() > 1);
+    fn blind_changes_find_its_faults() {
+        let mut faults = (0..40).filter_map(|seed| change_blindly(seed, &program()).err());
+        assert!(faults.any(|it| it.starts_with("exit code 0")));
     }
 
     #[test]

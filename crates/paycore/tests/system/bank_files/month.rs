@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use super::model::{Entry, camt053, camt054, entry, mt940, pain002, values};
-use super::tenant::Tenant;
+use super::tenant::{FAR, NEAR, Tenant};
 
 /// Runs each command twice: every fifth time at once, and otherwise with the first copy killed.
 #[derive(Default)]
@@ -44,8 +44,8 @@ fn a_month_ends_with_the_mirror_equal_to_the_bank() {
     for day in (6..=30).step_by(6) {
         let (opening, mut entries, mut new) = (near + far, Vec::new(), Vec::new());
         for day in [day - 5, day] {
-            let twin = entry(day, 50, "", "C-1");
-            entries.extend([twin.clone(), twin, entry(day, 50, &format!("INV-{day}"), "C-2")]);
+            let twin = entry(day, 50, "", NEAR);
+            entries.extend([twin.clone(), twin, entry(day, 50, &format!("INV-{day}"), FAR)]);
             (near, far) = (near + 100, far + 50);
         }
         if let Some(reference) = coming_back.take() {
@@ -54,13 +54,13 @@ fn a_month_ends_with_the_mirror_equal_to_the_bank() {
         }
         if day > 6 {
             let rows = format!("a{day},acc_near,30 b{day},acc_far,30 c{day},acc_near,11");
-            paying.run(&tenant, &tenant.paying(day, &rows));
+            paying.run(&tenant, &tenant.paying(&rows));
             let xml = tenant.upload().concat();
             let order = values(&xml, "<MsgId>")[0];
             let [paid, returned, rejected] = values(&xml, "<EndToEndId>")[..] else {
                 panic!("{xml}")
             };
-            new.push(pain002(order, Some(rejected), "RJCT", "AC01"));
+            tenant.reconcile(&[&pain002(order, Some(rejected), "RJCT", "AC01")], &[]);
             if day % 18 == 0 {
                 entries.push(entry(day, -60, "", &format!("Batch {order}")));
             } else {

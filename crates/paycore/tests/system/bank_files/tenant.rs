@@ -9,8 +9,10 @@ use crate::support::Cluster;
 
 pub(super) struct Tenant(pub(super) Cluster);
 
-pub(super) const RULES: &str =
-    "rules = [{text = 'C-1', account = 'acc_near'}, {text = 'C-2', account = 'acc_far'}]";
+/// The tenant's own references for its customers.
+pub(super) const NEAR: &str = "RF84CUSTOMER1";
+pub(super) const FAR: &str = "RF57CUSTOMER2";
+pub(super) const RULES: &str = "rules = [{text = 'RF84CUSTOMER1', account = 'acc_near'}, {text = 'RF57CUSTOMER2', account = 'acc_far'}]";
 
 impl Tenant {
     pub(super) fn new() -> Self {
@@ -66,16 +68,14 @@ impl Tenant {
     }
 
     /// Saves rows of `id,payer,amount`, and returns the command that pays them.
-    pub(super) fn paying(&self, day: i64, rows: &str) -> String {
+    pub(super) fn paying(&self, rows: &str) -> String {
         let rows =
-            rows.split(' ').map(|row| format!("{row},Supplier,GB82 WEST 1234 5698 7654 32\n"));
+            rows.split(' ').map(|row| format!("{row},Supplier,DE02 1203 0000 0000 2020 51\n"));
         self.write(
             "out.csv",
             &format!("id,payer,amount,name,bank_account\n{}", rows.collect::<String>()),
         );
-        format!(
-            "bank payout out.csv --profile bank.toml --out outbox --date 2025-03-{day:02} --totals-row no"
-        )
+        "bank payout out.csv --profile bank.toml --out outbox --totals-row no".to_owned()
     }
 
     /// Empties the outbox, as an upload to the bank would.

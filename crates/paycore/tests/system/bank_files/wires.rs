@@ -1,7 +1,26 @@
 //! Matching entries with the books, and booking them by rules.
 
 use super::model::{IBAN, camt053, camt054, entry, mt940};
-use super::tenant::{RULES, Tenant};
+use super::tenant::{FAR, NEAR, RULES, Tenant};
+
+#[test]
+fn an_accounts_reference_books_its_wire_and_a_text_is_proposed() {
+    let tenant = Tenant::new();
+    tenant.set_profile("rules = [{text = 'C-1', account = 'acc_near'}]");
+    let foreign = tenant.0.json("account open --currency CNY --alias acc_yuan");
+    let [far, yuan] = ["acc_far", foreign["account"].as_str().unwrap()].map(|it| {
+        tenant.0.json(&format!("account show {it}"))["wire_reference"].as_str().unwrap().to_owned()
+    });
+    assert!(tenant.0.json("account show acc_bank")["wire_reference"].is_null());
+    let file =
+        mt940(0, &[entry(3, 10, "", &far), entry(3, 20, "", "C-1"), entry(3, 30, "", &yuan)]);
+    let report = tenant.reconcile(&[&file], &["proposed", "only_at_bank"]);
+    let accepting =
+        |list: &str| tenant.0.run(&format!("{} --accept {list}", tenant.reconciling(&[&file]))).0;
+    assert_eq!((accepting("0123"), tenant.balance("acc_near")), (2, [0, 0]));
+    assert_eq!(accepting(report["proposals"].as_str().unwrap()), 1);
+    assert_eq!(["acc_near", "acc_far"].map(|it| tenant.balance(it)[0]), [20, 10]);
+}
 
 #[test]
 fn differences_are_listed_until_they_are_resolved() {
@@ -13,13 +32,8 @@ fn differences_are_listed_until_they_are_resolved() {
     };
     let [.., short, twin, stray] =
         ["10 --memo INV-1", "10", "30", "19 --memo INV-2", "30", "50"].map(book);
-    let entries = [
-        (10, "INV-1", "C-1"),
-        (10, "", "C-1"),
-        (20, "INV-2", "C-1"),
-        (30, "", "C-1"),
-        (40, "", "?"),
-    ];
+    let entries =
+        [(10, "INV-1", NEAR), (10, "", NEAR), (20, "INV-2", NEAR), (30, "", NEAR), (40, "", "?")];
     let file =
         camt053(0, &entries.map(|(amount, reference, text)| entry(3, amount, reference, text)));
     let report =
@@ -34,19 +48,19 @@ fn differences_are_listed_until_they_are_resolved() {
     assert_eq!(tenant.reconcile(&[&file], &[])["booked"], 1);
     assert_eq!(tenant.balance("acc_bank"), [-110, 0]);
 
-    let much_later = mt940(115, &[entry(3, 1, "", "C-1")]).replace("2503", "2509");
+    let much_later = mt940(115, &[entry(3, 1, "", NEAR)]).replace("2503", "2509");
     tenant.reconcile(&[&much_later], &["missing_statement"]);
 }
 
 #[test]
 fn new_rules_book_only_what_was_rejected() {
     let tenant = Tenant::new();
-    let entries = [entry(3, 10, "INV-1", "C-1"), entry(3, 20, "INV-2", "C-2")];
+    let entries = [entry(3, 10, "INV-1", NEAR), entry(3, 20, "INV-2", FAR)];
     tenant.0.json("account freeze acc_far --scope all --authority risk");
     tenant.reconcile(&[&camt054(&entries)], &["not_booked"]);
     tenant.0.json("account unfreeze acc_far --authority risk");
     tenant.0.json("period --close-through 2025-03-31");
-    tenant.set_profile("rules = [{text = 'C-2', account = 'acc_near'}, {account = 'acc_far'}]");
+    tenant.set_profile(&RULES.replace("acc_far", "acc_near"));
     tenant.reconcile(&[&mt940(0, &entries)], &[]);
     assert_eq!(["acc_near", "acc_far"].map(|it| tenant.balance(it)[0]), [30, 0]);
 }
@@ -70,19 +84,19 @@ fn no_rule_books_what_may_have_been_booked_by_hand() {
 #[test]
 fn a_second_mirror_for_a_bank_account_is_refused_until_it_names_the_first() {
     let tenant = Tenant::new();
-    let file = camt053(0, &[entry(3, 10, "", "C-1")]);
+    let file = camt053(0, &[entry(3, 10, "", NEAR)]);
     tenant.reconcile(&[&file], &[]);
     tenant.0.json("account limit acc_bank 100");
     tenant.0.json("account open --currency EUR --kind external --limit 100 --alias acc_second");
     let profile = format!("mirror = 'acc_second'\nnumber = '{IBAN}'\n{RULES}");
     tenant.write("bank.toml", &profile);
-    for words in [tenant.reconciling(&[&file]), tenant.paying(4, "1,acc_near,5")] {
+    for words in [tenant.reconciling(&[&file]), tenant.paying("1,acc_near,5")] {
         let (code, _, err) = tenant.0.run(&words);
         assert!(code == 78 && err.contains("former_mirror"), "{words}: {err}");
     }
     assert_eq!(tenant.balance("acc_near"), [10, 0]);
 
     tenant.write("bank.toml", &format!("former_mirror = 'acc_bank'\n{profile}"));
-    tenant.reconcile(&[&camt053(0, &[entry(4, 7, "", "C-1")])], &[]);
+    tenant.reconcile(&[&camt053(0, &[entry(4, 7, "", NEAR)])], &[]);
     assert_eq!(tenant.balance("acc_second"), [-7, 0]);
 }

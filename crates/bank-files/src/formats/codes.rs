@@ -1,0 +1,77 @@
+//! The transaction codes whose meaning is known. An entry with any other code is never booked unasked.
+
+use crate::statement::{Entry, Nature};
+use crate::text::clip;
+
+pub(super) const WRONG_SIDE: &str = "its code is that of a payment in the other direction";
+
+fn mark_as_unknown(entry: &mut Entry, code: &str) {
+    entry.unknown_code = Some(clip(code, 35).to_owned());
+}
+
+/// The family and subfamily of an ISO 20022 bank transaction code.
+pub(super) fn read_iso(entry: &mut Entry, family: &str, kind: &str) {
+    let mut is_known = true;
+    match family {
+        "RDDT" | "IDDT" | "CCRD" | "ICHQ" => entry.nature = Nature::Collection,
+        "" | "RCDT" | "ICDT" | "RRCT" | "IRCT" | "RCCN" | "ICCN" | "ACCB" | "CNTR" | "NTAV" => {}
+        _ => is_known = false,
+    }
+    match kind {
+        "CHRG" | "FEES" | "COMM" | "INTR" => {
+            entry.nature = Nature::Charge;
+            return;
+        }
+        "RRTN" | "RPCR" | "ARET" | "AREV" | "UPDD" | "PRDD" | "RCDD" | "UPCQ" | "UPCT" => {
+            entry.is_return = true;
+        }
+        "" | "ESCT" | "DMCT" | "XBCT" | "BOOK" | "STDO" | "SALA" | "SDVA" | "PRCT" | "AUTT"
+        | "VCOM" | "ACDT" | "ICCT" | "SWEP" | "TOPG" | "ZABA" | "CDPT" | "ESDD" | "BBDD"
+        | "PMDD" | "PADD" | "POSD" | "POSC" | "CWDL" | "CCHQ" | "OTHR" | "NTAV" => {}
+        _ => is_known = false,
+    }
+    let is_other_way = match family {
+        "RCDT" | "RRCT" | "IDDT" => entry.amount < 0,
+        "ICDT" | "IRCT" | "RDDT" => entry.amount > 0,
+        _ => false,
+    };
+    if is_other_way && !entry.is_return {
+        entry.contradiction = Some(WRONG_SIDE);
+    }
+    if !is_known {
+        mark_as_unknown(entry, &format!("{family}/{kind}"));
+    }
+}
+
+/// A bank's own code in camt. German banks put both codes of MT940 there, as in `NTRF+166`.
+pub(super) fn read_proprietary(entry: &mut Entry, code: &str) {
+    let mut both = code.split('+');
+    match (both.next(), both.next()) {
+        (Some(_), Some(german)) => read_german(entry, german),
+        _ => read_swift(entry, code),
+    }
+}
+
+/// The type of an MT940 entry, such as `NTRF`.
+pub(super) fn read_swift(entry: &mut Entry, code: &str) {
+    match code.strip_prefix(['N', 'F', 'S']) {
+        Some("TRF" | "MSC" | "STO" | "103") => {}
+        Some("DDT" | "CHK") => entry.nature = Nature::Collection,
+        Some("CHG" | "COM" | "INT") => entry.nature = Nature::Charge,
+        Some("RTI") => entry.is_return = true,
+        _ => mark_as_unknown(entry, code),
+    }
+}
+
+/// Germany's business transaction code, which says more than the type does.
+pub(super) fn read_german(entry: &mut Entry, code: &str) {
+    entry.unknown_code = None;
+    match code.parse::<u16>() {
+        Ok(20 | 51..=54 | 116..=119 | 152..=157 | 163..=169 | 177 | 201 | 202 | 206) => {}
+        Ok(9 | 59 | 108 | 109 | 159 | 160 | 181 | 184 | 899) => entry.is_return = true,
+        Ok(79 | 188 | 189 | 191 | 192 | 194..=198) => entry.nature = Nature::Batch,
+        Ok(5 | 104..=107 | 171 | 174) => entry.nature = Nature::Collection,
+        Ok(805 | 806 | 808 | 809 | 814) => entry.nature = Nature::Charge,
+        _ => mark_as_unknown(entry, code),
+    }
+}

@@ -1,0 +1,278 @@
+//! What is booked unasked, what is proposed, and what is only listed.
+
+use bank_files::Profile;
+use serde_json::Value;
+
+use super::account::{Account, id, invoice, status};
+use super::bank::values;
+use super::files::{File, IBAN};
+use super::month::{self, Product};
+
+const WIRE: &str = "NTRFNONREF";
+
+fn candidates(finding: &Value) -> String {
+    let all = finding["candidates"].as_array().unwrap().iter();
+    all.map(|it| it.as_str().unwrap()).collect::<Vec<_>>().join(" ")
+}
+
+fn with_rules(more: &str) -> Account {
+    let mut account = Account::new();
+    let profile = month::profile()
+        .replace("rules = [", &format!("transfer_codes = ['N426']\nrules = [{more}, "));
+    account.memory.profile = Profile::parse(&profile).unwrap();
+    account
+}
+
+#[test]
+fn a_reference_proves_however_it_is_broken_up_and_only_if_it_is_whole() {
+    let mut account = Account::new();
+    let reference = account.memory.references().remove(1).to_lowercase();
+    let (head, tail) = reference.split_at(9);
+    let texts = [
+        format!("order7{head}\n:86:{tail}thanks"),
+        format!("166?20SVWZ+{head}?21  {tail}"),
+        reference[..19].to_owned(),
+        format!("{reference} and #88"),
+        format!("{reference} for C-7"),
+    ];
+    let entries =
+        Vec::from_iter((1..).zip(&texts).map(|(amount, text)| (amount, WIRE, text.as_str())));
+    let findings = account.state(9, &entries, &["proposed", "ambiguous", "ambiguous"]);
+    assert_eq!(
+        (account.booked(), candidates(&findings[0])),
+        ("c-10 1, c-10 2".into(), "acc_suspense".into())
+    );
+}
+
+#[test]
+fn a_text_proposes_no_customer_whose_number_may_be_the_start_of_anothers() {
+    for (text, kind, expected) in [
+        ("for c-10 please", "proposed", "acc_c-10"),
+        ("客户C-1042", "proposed", "acc_c-1042"),
+        ("top-up C-8\n8", "proposed", "acc_c-88"),
+        ("top-up C-1043", "proposed", "acc_suspense"),
+        ("top-up C-104", "ambiguous", "acc_c-104 acc_c-1042"),
+        ("top-up C-10\n:86:42 thanks", "ambiguous", "acc_c-10 acc_c-104 acc_c-1042"),
+        ("/REMI/C-10/NAME/Tea", "ambiguous", "acc_c-10 acc_c-104 acc_c-1042"),
+    ] {
+        let mut account = Account::new();
+        let findings = account.state(9, &[(5, WIRE, text)], &[kind]);
+        assert_eq!((candidates(&findings[0]), account.booked()), (expected.into(), String::new()));
+        assert!(!account.memory.settle(id(&findings[0]), &[], None), "it cannot be dismissed");
+    }
+}
+
+#[test]
+fn a_thousand_proposals_are_accepted_as_they_were_shown() {
+    let mut account = Account::new();
+    let count = if std::env::var_os("PAYCORE_FULL").is_some() { 1_000 } else { 40 };
+    let shown = account.statement(8, &vec![(1, WIRE, "C-7"); count]);
+    let report = account.run(&shown).0;
+    assert_eq!(
+        (report["findings"].as_array().unwrap().len(), account.booked()),
+        (count, String::new())
+    );
+    let later = account.statement(9, &[(2, WIRE, "C-88")]);
+    account.memory.accept_next(report["proposals"].as_str().unwrap());
+    account.memory.except = vec![id(&report["findings"][0]).to_owned()];
+    account.read(&(shown.clone() + &later), &["proposed"; 2]);
+    assert_eq!(account.booked(), vec!["c-7 1"; count - 1].join(", "));
+
+    // The list does not hold for what the rules say now.
+    account.memory.profile =
+        Profile::parse(&month::profile().replace("acc_c-7", "acc_c-10")).unwrap();
+    account.memory.accept_next(report["proposals"].as_str().unwrap());
+    account.read(&(shown + &later), &["proposed"; 2]);
+}
+
+#[test]
+fn a_text_suffices_beside_a_sender_that_a_person_has_confirmed_for_that_customer_alone() {
+    let mut account = Account::new();
+    let from = |text: &str| format!("166?20{text}?38DE02500105170137075030");
+    let first = account.statement(3, &[(1, WIRE, &from("C-7"))]);
+    account.accept(&first, &[]);
+    let findings = account.state(4, &[(2, WIRE, &from("C-7"))], &["proposed"]);
+    assert!(account.memory.settle(id(&findings[0]), &[], Some("c-7")));
+    account.state(5, &[(3, WIRE, &from("C-7"))], &[]);
+    account.state(6, &[(4, WIRE, &from("#88"))], &[]);
+    account.state(7, &[(5, WIRE, &from("C-7"))], &["proposed"]);
+    assert_eq!(account.booked(), "c-7 1, c-7 2, c-7 3, c-88 4");
+}
+
+#[test]
+fn a_rule_proves_by_an_account_or_by_a_reference_of_ones_own() {
+    let mut account = with_rules(
+        "{virtual_account = 'V 1001', account = 'acc_c-7'}, {counterparty = 'DE02', account = 'acc_c-10'}, \
+         {text = 'RF18 5390 0754 7034', account = 'acc_c-88'}",
+    );
+    let with = |details: &str| {
+        invoice("CRDT", "", "").replace("<RmtInf><Ustrd></Ustrd></RmtInf>", details)
+    };
+    let party = |role: &str, number: &str| {
+        with(&format!("<RltdPties><{role}><Id><IBAN>{number}</IBAN></Id></{role}></RltdPties>"))
+    };
+    let entries = [
+        party("CdtrAcct", "V1001"),
+        party("DbtrAcct", "DE02"),
+        with("<RmtInf><Strd><CdtrRefInf><Ref>RF18539007547034</Ref></CdtrRefInf></Strd></RmtInf>"),
+        with("<RmtInf><Strd><RfrdDocInf><Nb>C-1042</Nb></RfrdDocInf></Strd></RmtInf>"),
+    ];
+    let findings = account.read_camt(Some(240), &entries, &["proposed"]);
+    assert_eq!(
+        (account.booked(), candidates(&findings[0])),
+        ("c-7 60, c-10 60, c-88 60".into(), "acc_c-1042".into())
+    );
+}
+
+#[test]
+fn what_is_not_understood_is_not_booked() {
+    let mut account = with_rules("{text = 'other', account = 'acc_c-7'}");
+    let entries = [
+        (1, "N426NONREF", "#7"),
+        (2, "N427NONREF", "#7"),
+        (3, WIRE, "777?20#7"),
+        (900, WIRE, "189?20#7"),
+    ];
+    account.state(8, &entries, &["proposed", "proposed", "only_at_bank"]);
+    assert_eq!(account.booked(), "c-7 1");
+
+    let wire = invoice("CRDT", "", "#7");
+    for (from, to, expected) in [
+        ("<SubFmlyCd>", "<SubFmlyCd>ZZZZ", &["proposed"][..]),
+        ("<Fmly>", "<Fmly><Cd>ICDT</Cd>", &["proposed"]),
+        ("<Sts>", "<RvslInd>maybe</RvslInd><Sts>", &["proposed"]),
+        ("<TxDtls>", "<TxDtls><Amt Ccy='EUR'>70</Amt>", &["proposed"]),
+        ("<TxDtls>", "<Btch><TtlAmt Ccy='EUR'>60</TtlAmt></Btch><TxDtls>", &["only_at_bank"]),
+        (
+            "<TxDtls>",
+            "<Btch><NbOfTxs>1</NbOfTxs></Btch><TxDtls><Amt Ccy='EUR'>5</Amt>",
+            &["proposed", "only_at_bank"],
+        ),
+    ] {
+        let mut account = Account::new();
+        account.read_camt(Some(60), &[wire.replace(from, to)], expected);
+        assert_eq!(account.booked(), "", "{to}");
+    }
+}
+
+#[test]
+fn a_wire_that_is_booked_again_on_a_swept_account_is_listed() {
+    let sweep = "{direction = 'out', counterparty = 'DE02', account = 'acc_fees'}";
+    for (references, expected) in [
+        (["//B1001", "//B1001"], &["ambiguous"][..]),
+        (["", ""], &["ambiguous"; 2]),
+        (["//B1001", "//B2001"], &[]),
+    ] {
+        let mut account = with_rules(sweep);
+        for (day, reference, expected) in
+            [(6, references[0], &[][..]), (8, references[1], expected)]
+        {
+            let entries = [
+                (60, &*format!("{WIRE}{reference}"), "#7"),
+                (-60, &*format!("{WIRE}//S100{day}"), "116?31DE02"),
+            ];
+            let text = account.statement(day, &entries);
+            account.read(&text, expected);
+        }
+        assert_eq!(
+            account.booked().matches("c-7").count(),
+            1 + usize::from(expected.is_empty()),
+            "{references:?}"
+        );
+    }
+    // Here the balances show that the bank has got both.
+    let mut account = Account::new();
+    [6, 8]
+        .into_iter()
+        .for_each(|day| drop(account.state(day, &[(60, "NTRFNONREF//B1001", "#7")], &[])));
+}
+
+#[test]
+fn a_wire_that_is_reversed_is_never_spendable() {
+    let wires = |text| {
+        ["CRDT", "DBIT", "CRDT"]
+            .map(|side| invoice(side, if side == "DBIT" { "RRTN" } else { "" }, text))
+    };
+    for point in 0..20 {
+        let mut account = Account::new();
+        let text =
+            account.camt(Some(60), &wires("@")).replace('@', &account.memory.references()[0]);
+        account.memory.kill_next(point);
+        account.memory.reconcile(&[&File { text: text.clone(), ..Default::default() }]);
+        account.read(&text, &[]);
+        assert_eq!(account.booked(), "c-7 60");
+    }
+    let mut unproven = Account::new();
+    unproven.read_camt(Some(60), &wires("C-7"), &["proposed"]);
+
+    // Nothing marks this debit as a reversal.
+    let mut unmarked = Account::new();
+    let entries = [(60, WIRE, "#7"), (100, WIRE, "#88"), (-60, WIRE, "Correction")];
+    let findings = unmarked.state(9, &entries, &["not_booked", "proposed"]);
+    assert!(unmarked.memory.settle(id(&findings[1]), &[id(&findings[0]).to_owned()], None));
+    unmarked.state(10, &[], &[]);
+    assert_eq!(unmarked.booked(), "c-88 100");
+
+    let mut reduced = Account::new();
+    reduced.state(9, &[(60, WIRE, "#7"), (-58, WIRE, "#7")], &["not_booked", "ambiguous"]);
+}
+
+#[test]
+fn a_notified_reversal_takes_the_wire_back_once() {
+    let mut account = Account::new();
+    account.state(8, &[(60, WIRE, "#7")], &[]);
+    let reversal = [invoice("DBIT", "RRTN", "#7")];
+    for sum in [None, None, Some(-60)] {
+        account.read_camt(sum, &reversal, &[]);
+        assert_eq!(account.booked(), "c-7 60, c-7 -60");
+    }
+}
+
+/// A status report with one line.
+fn about_payment(order: &str, group: &str, line: &str) -> String {
+    let block =
+        format!("<OrgnlPmtInfAndSts><TxInfAndSts>{line}</TxInfAndSts></OrgnlPmtInfAndSts></Cstmr");
+    let id = format!("<OrgnlEndToEndId>{}</OrgnlEndToEndId>", values(order, "<EndToEndId>")[0]);
+    status(order, group, "").replace("</Cstmr", &block.replace('@', &id))
+}
+
+#[test]
+fn a_hold_is_released_only_if_no_copy_of_its_order_can_be_paid() {
+    let rejected = |reason: &str| {
+        format!("@<TxSts>RJCT</TxSts><StsRsnInf><Rsn><Cd>{reason}</Cd></Rsn></StsRsnInf>")
+    };
+    let other_amount = "<OrgnlTxRef><Amt><InstdAmt Ccy='EUR'>8</InstdAmt></Amt></OrgnlTxRef>";
+    for (before, group, line, listed, held) in [
+        ("RCVD", "PART", rejected("AC04"), 0, 900),
+        ("ACSP", "PART", rejected("AC04"), 1, 1_600),
+        ("ACSP", "RJCT", rejected("DT01"), 2, 1_600),
+        ("RCVD", "RJCT", rejected("AM04"), 2, 1_600),
+        ("RCVD", "PART", rejected("AC04") + other_amount, 1, 1_600),
+        ("RCVD", "ACSC", rejected("AC04").replace('@', ""), 2, 1_600),
+        ("RCVD", "RVCM", "@<TxSts>RVNM</TxSts>".into(), 1, 1_600),
+        ("RCVD", "ACCP", "@<TxSts>ZZZZ</TxSts>".into(), 1, 1_600),
+        ("RCVD", "PART", String::new(), 2, 1_600),
+        ("RCVD", "ACCP", String::new(), 0, 1_600),
+    ] {
+        let mut account = Account::new();
+        let order = account.pay("a,7 b,9", false).remove(0);
+        account.read(&status(&order, before, ""), &[]);
+        account.read(&about_payment(&order, group, &line), &vec!["different"; listed]);
+        assert_eq!(account.memory.held(), held, "{group} {line}");
+        // It stays listed without the report.
+        let empty = format!(":25:{IBAN}\n:60F:C270310EUR20000,\n:62F:C270310EUR20000,");
+        account.read(&empty, &vec!["different"; listed]);
+    }
+}
+
+#[test]
+fn a_return_needs_the_payouts_reference_and_its_amount() {
+    let mut account = Account::new();
+    let order = account.pay("a,400", false).remove(0);
+    let quoted = format!("NTRF{}", values(&order, "<EndToEndId>")[0]);
+    let findings =
+        account.state(10, &[(-400, &quoted, ""), (3, &quoted, "Refund")], &["different"]);
+    assert!(account.memory.settle(id(&findings[0]), &[], Some("fees")));
+    account.state(11, &[(388, &quoted, "/RTRN/AC04/CHGS/EUR12,/")], &[]);
+    assert_eq!(account.booked(), "seller -400, fees 3, seller 388");
+}
