@@ -18,6 +18,7 @@ pub(crate) mod deployment;
 mod evidence;
 pub(crate) mod fixture;
 mod floor;
+mod old_payrolls;
 mod old_text;
 mod prepared;
 pub(crate) mod products;

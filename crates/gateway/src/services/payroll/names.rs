@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{BATCH_KEY, Time};
+use ledger::{BATCH_KEY, Feature, Time};
 use prost_types::Timestamp;
 use sha2::{Digest, Sha256};
 use tonic::Status;
@@ -95,6 +95,10 @@ impl Checks<'_> {
         journal: &Journal,
         replies: &Replies,
     ) -> Result<(), Status> {
+        let directory = self.api.follower.known();
+        if directory.has_its_first_level() && directory.has(Feature::PrivateFileRecords) {
+            return Ok(());
+        }
         let name = self.payers_name("first");
         let until = self.api.bookmark(self.grant.tenant, &name, self.deadline).await?.create_time;
         let Some(since) = self.first_payment(until).await? else { return Ok(()) };

@@ -46,18 +46,6 @@ fn a_rejected_row_that_was_paid_under_a_new_id_counts_as_paid_under_its_own() {
 }
 
 #[test]
-fn a_batch_that_an_earlier_release_paid_from_another_account_is_not_paid_again() {
-    let home = Workspace::start();
-    home.open_accounts();
-    // Such a batch has left only its payments, which have its name.
-    home.json("account open --currency CNY --opening 30 --alias acc_former");
-    home.json("transfer acc_former acc_a 30 --currency CNY --metadata batch=march");
-    home.fails(&payroll(&home, "7,acc_a,30", 30), 64, &["a batch of this name paid the row"]);
-    home.json(&payroll(&home, "8,acc_b,30", 30));
-    assert_eq!(home.balances(), [3_000, 3_000, 0]);
-}
-
-#[test]
 fn a_row_that_was_paid_without_a_journal_keeps_its_key() {
     let home = Workspace::start();
     home.open_accounts();
