@@ -119,30 +119,26 @@ impl<'a> Postings<'a> {
             let Some(first) = parts.first() else { continue };
             let amount = first.item.movement.amount;
             let mut found = self.quoting([id], Some(amount));
-            if found.is_empty() {
+            let is_named = !found.is_empty();
+            if !is_named {
                 found = self.of_amount(amount, |posting| is_near(first, posting));
             }
             if parts.iter().map(|it| it.item.amount).sum::<i128>() == amount {
-                for (at, posting) in &found {
-                    // A payment that names another account is a rival.
-                    let others =
-                        parts.iter().filter(|it| it.ruling.names_other_than(posting.account));
-                    *wanted.entry(*at).or_default() += 1 + others.count();
-                }
-                sums.insert(id.to_owned(), found);
+                found.iter().for_each(|(at, _)| *wanted.entry(*at).or_default() += 1);
+                sums.insert(id.to_owned(), (found, is_named));
             }
         }
         let singles: HashSet<_> = planner.open.iter().map(|it| it.item.amount).collect();
-        planner.step(|it| match sums.get(&it.item.movement.id)?[..] {
-            [] => None,
-            [(at, only)] if wanted.get(&at) == Some(&1) && !singles.contains(&only.amount) => {
-                self.taken.insert(at);
-                Some(Verdict::whole(&it.item, Target::Posting(only.name())))
+        planner.step(|it| {
+            let (found, is_named) = sums.get(&it.item.movement.id)?;
+            let (why, &(at, first)) = ("a posting has the amount of its batch", found.first()?);
+            let names = found.iter().map(|(_, it)| &it.transfer);
+            if found.len() > 1 || wanted.get(&at) != Some(&1) || singles.contains(&first.amount) {
+                return Some(Verdict::Doubt(Doubt::new(Kind::Ambiguous, why).among(names)));
             }
-            ref all => {
-                let doubt = Doubt::new(Kind::Ambiguous, "a posting has the amount of its batch");
-                Some(Verdict::Doubt(doubt.among(all.iter().map(|(_, it)| &it.transfer))))
-            }
+            self.taken.insert(at);
+            let verdict = Verdict::whole(&it.item, Target::Posting(first.name()));
+            Some(if *is_named { verdict } else { verdict.proposed(why, names) })
         });
     }
 

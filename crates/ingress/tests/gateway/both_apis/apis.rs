@@ -475,6 +475,9 @@ fn without_times(shown: Value) -> Value {
                     assert!(text.starts_with("20") && text.ends_with('Z'), "{name}: {text}");
                 } else if name == "value_date" {
                     assert_eq!(value.as_str().unwrap().len(), "2026-12-31".len());
+                } else if name == "wire_reference" {
+                    // It holds the time of opening.
+                    assert!(wire::convert::WireReference::parse(value.as_str().unwrap()).is_some());
                 } else if is_failure && name == "errors" {
                     kept.insert(name, value.as_array().unwrap().len().into());
                 } else if !(is_failure && name == "message") {

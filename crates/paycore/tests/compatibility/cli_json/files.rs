@@ -12,14 +12,17 @@ number = "DE89370400440532013000"
 other_numbers = ["37040044/0532013000"]
 holder = "Example Marketplace"
 bic = "COBADEFFXXX"
+address = { street = "Hafenweg 1", postcode = "24103", town = "Kiel", country = "DE" }
+transfer_codes = ["N426"]
 payout_format = "pain.001.001.09"
 rules = [
     { account = "acc_seller", direction = "in", text = "C-1042" },
+    { account = "acc_seller", virtual_account = "DE02120300000000202051" },
     { account = "acc_seller", direction = "out", counterparty = "GB82WEST12345698765432" },
 ]
 "#;
 
-/// No rule fits the last two entries. So a finding is left when the first of them is settled.
+/// The first entry is proposed, and no rule fits the others. So findings are left when it is settled.
 const STATEMENT: &str = ":20:EXAMPLE
 :25:DE89370400440532013000
 :28C:1/1
@@ -39,9 +42,9 @@ const STATUS_REPORT: &str = r#"<Document xmlns="urn:iso:std:iso:20022:tech:xsd:p
 </CstmrPmtStsRpt></Document>"#;
 
 /// The payer cannot afford the second row, which brings out its error.
-const PAYOUTS: &str = "id,payer,name,bank_account,amount,bic,memo
-P-1,acc_seller,Example Supplies,GB82WEST12345698765432,400.00,WESTGB22,Invoice 77
-P-2,acc_seller,Example Supplies,GB82WEST12345698765432,900.00,WESTGB22,Invoice 78
+const PAYOUTS: &str = "id,payer,name,bank_account,amount,bic,memo,address_town,address_country
+P-1,acc_seller,Example Supplies,GB82WEST12345698765432,400.00,WESTGB22,Invoice 77,Leeds,GB
+P-2,acc_seller,Example Supplies,GB82WEST12345698765432,900.00,WESTGB22,Invoice 78,Leeds,GB
 ";
 
 /// The test clock must be past the statement's date.

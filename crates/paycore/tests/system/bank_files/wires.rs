@@ -77,8 +77,12 @@ fn no_rule_books_what_may_have_been_booked_by_hand() {
     let parts = "<TxDtls><Amt Ccy='EUR'>10</Amt></TxDtls><TxDtls><Amt Ccy='EUR'>20</Amt>";
     let batch = camt053(0, &[entry(3, 30, "", "")]).replace("<TxDtls>", parts);
     let mixed_up = camt053(30, &[entry(3, 8, "INV-1", ""), entry(3, 7, "INV-2", "")]);
-    let report = tenant.reconcile(&[&batch, &mixed_up], &["different", "ambiguous"]);
-    assert_eq!([&report["matched"], &report["booked"]], [2, 0]);
+    let report =
+        tenant.reconcile(&[&batch, &mixed_up], &["proposed", "proposed", "different", "ambiguous"]);
+    let list = report["proposals"].as_str().unwrap();
+    let (_, out, _) = tenant.0.run(&format!("{} --accept {list}", tenant.reconciling(&[&batch])));
+    assert!(out.contains(r#""matched": 2"#), "{out}");
+    assert_eq!(tenant.balance("acc_bank"), [-37, 0]);
 }
 
 #[test]
