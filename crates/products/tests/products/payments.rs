@@ -412,62 +412,6 @@ fn a_refund_goes_back_to_the_card_or_stays_in_the_account() {
 }
 
 #[test]
-fn the_rest_of_an_envelope_from_before_a_restore_stays_in_the_account() {
-    use ledger::feature::{LEVEL_4, LEVEL_5};
-    for (level, gains) in [(LEVEL_4, (0, 1_000)), (LEVEL_5, (1_000, 0))] {
-        let (mut run, _) = Run::paid_by_card(AccountKind::Envelope, 0);
-        run.rest(1);
-        for world in &mut run.cluster.shards {
-            world.ledger.start_at_level(level).unwrap();
-            world.ledger.skip_to(world.at.plus_ms(DAY_MS).0 * 1_000);
-        }
-        for ms in [DAY_MS + 1, 1, 1] {
-            run.rest(ms);
-        }
-        assert_eq!(run.refunds_end(Word::Paid), gains);
-    }
-}
-
-impl Run {
-    /// Restores the cluster an hour later, at a level that has rules for it.
-    fn restore(&mut self) {
-        self.rest(3_600_000);
-        for world in &mut self.cluster.shards {
-            world.ledger.start_at_level(ledger::feature::LEVEL_5).unwrap();
-            world.ledger.skip_to(world.at.0 * 1_000);
-        }
-    }
-}
-
-#[test]
-fn a_refund_that_may_repeat_a_lost_one_stays_in_the_account() {
-    let (mut run, charge) = Run::paid_by_card(AccountKind::Charge, 1);
-    run.restore();
-    run.refund(charge, 100);
-    assert_eq!(run.refunds_end(Word::Paid), (100, 0));
-    run.rest(100 * DAY_MS);
-    run.refund(charge, 200);
-    assert_eq!(run.refunds_end(Word::Paid), (300, 0));
-}
-
-#[test]
-fn a_payment_that_a_freeze_had_stopped_in_the_backup_is_not_sent_back_to_the_card() {
-    for (is_restored, gains) in [(false, (0, 1_000)), (true, (1_000, 0))] {
-        let mut run = Run::new();
-        run.pay(0, 1, Payment { from: Some(CARD), ..payment(person(1), 1_000) });
-        let (account, scope, authority) = (person(0), FreezeScope::Debit, Authority::Risk);
-        run.cluster.shards[0].ledger.start_at_level(ledger::feature::LEVEL_5).unwrap();
-        run.cluster.ask(Command::Freeze { account, scope, authority });
-        if is_restored {
-            run.restore();
-        }
-        run.hear(0, true);
-        run.rest(1);
-        assert_eq!(run.refunds_end(Word::Paid), gains);
-    }
-}
-
-#[test]
 fn the_rest_of_an_envelope_goes_back_to_the_card() {
     for home in [0, 1] {
         let (mut run, order) = Run::paid_by_card(AccountKind::Envelope, home);

@@ -33,7 +33,6 @@ mod detours;
 mod merchants;
 mod obstacles;
 mod person;
-mod restores;
 mod standing;
 mod way_out;
 mod within_a_line;

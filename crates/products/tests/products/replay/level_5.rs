@@ -1,6 +1,7 @@
 //! Logs of feature level 5, written by release 0.5.0, replay to the same digests and bytes.
 //!
-//! The scenes are ordinary tests, which check that they reach their rule and then call [`record`].
+//! The scenes are ordinary tests, which check that they reach their rule and then call [`record`]. Those of a restore exist only
+//! as logs, since every restore now raises the level.
 //!
 //! | Scene | Features |
 //! | --- | --- |

@@ -1,0 +1,195 @@
+//! What each kind of lost payment is booked as.
+
+use ledger::feature::{LEVEL_5, LEVEL_MAX};
+use ledger::{AccountId, AccountKind, Outcome, Rejection, ServiceOrderState};
+use products::repayment::Bank;
+use products::service_order;
+
+use super::bank::Mood;
+use super::town::{
+    BILL, BORROWER, Call, DRAWER, OPENING, POOR, SHOP, SHOPPER, Sent, Town, UNIT, midnight,
+    service_order_id,
+};
+use super::{DAY_MS, HOUR_MS, MINUTE_MS};
+
+/// The number of the lost call, and its amount.
+const LOST: u64 = 20;
+const AMOUNT: u64 = LOST * UNIT;
+
+impl Town {
+    fn new_call(&self, call: Call, number: u64) -> Sent {
+        Sent::new(call, number, self.live.now, None)
+    }
+
+    fn send(&mut self, sent: &Sent) -> Option<Outcome> {
+        sent.send(&mut self.live, &mut self.banks)
+    }
+
+    fn call(&mut self, call: Call, number: u64) -> Option<Outcome> {
+        self.send(&self.new_call(call, number))
+    }
+
+    fn wait(&mut self, ms: u64) {
+        self.wait_until(self.live.now.plus_ms(ms));
+    }
+
+    /// Restores the cluster to what it was before these steps.
+    fn lose<T>(&mut self, steps: impl FnOnce(&mut Self) -> T) -> T {
+        let (backup, result) = (self.live.backup(), steps(self));
+        self.live = self.live.restored(backup, self.live.now.plus_ms(MINUTE_MS), true);
+        result
+    }
+
+    /// A town that has lost one call, and the call's first outcome.
+    fn having_lost(level: u32, call: Call) -> (Self, Sent, Option<Outcome>) {
+        let mut town = Self::new(level);
+        let sent = town.new_call(call, LOST);
+        let first = town.lose(|town| town.send(&sent));
+        assert!(matches!(first, Some(Ok(_))), "{call:?}: {first:?}");
+        (town, sent, first)
+    }
+
+    fn recover(&mut self) {
+        assert!(self.live.recover(&mut self.banks, u64::MAX).is_ok());
+    }
+
+    fn gain(&self, account: AccountId) -> i64 {
+        self.balance(account).cast_signed() - OPENING.cast_signed()
+    }
+
+    /// What the operator owes, and what it is owed.
+    fn suspense(&self) -> [u64; 2] {
+        [AccountKind::Suspense, AccountKind::Late].map(|kind| self.live.total(kind))
+    }
+}
+
+#[test]
+fn a_retry_waits_for_the_gate_and_then_replays_with_the_money_where_it_was() {
+    for call in [
+        Call::TopUp,
+        Call::Withdrawal,
+        Call::Repayment,
+        Call::RepaymentByCard,
+        Call::RepaymentOfUnboundCard,
+        Call::PaymentToWallet,
+        Call::CreditRepayment,
+        Call::CreditDraw,
+    ] {
+        let books = |town: &Town| {
+            let owed = [BORROWER, DRAWER].map(|account| town.owed(account).principal);
+            ([SHOPPER, SHOP].map(|account| town.gain(account)), owed, town.banks.rows.len())
+        };
+        let mut town = Town::new(LEVEL_MAX);
+        let sent = town.new_call(call, LOST);
+        let (first, before) = town.lose(|town| (town.send(&sent).unwrap().unwrap(), books(town)));
+        town.wait(HOUR_MS);
+        assert_eq!(town.send(&sent), None, "{call:?}");
+        town.recover();
+        town.wait(MINUTE_MS);
+        let again = town.send(&sent).unwrap().unwrap();
+        // Only its first request names the repayment.
+        assert!(again == first || call == Call::RepaymentOfUnboundCard, "{call:?}");
+        assert_eq!((books(&town), town.suspense()), (before, [0, 0]), "{call:?}");
+    }
+}
+
+#[test]
+fn no_clock_opens_a_gate() {
+    let (mut town, sent, _) = Town::having_lost(LEVEL_MAX, Call::TopUp);
+    town.wait(70 * DAY_MS);
+    assert_eq!([town.send(&sent), town.call(Call::Withdrawal, 2)], [None, None]);
+    assert_eq!((town.banks.rows.len(), town.was_late(BORROWER)), (1, false));
+}
+
+#[test]
+fn a_borrower_is_not_late_however_long_the_gate_is_shut() {
+    for (lost_until, is_paid) in [("02-08", false), ("02-10", true)] {
+        let mut town = Town::new(LEVEL_MAX);
+        town.lose(|town| town.wait_until(midnight(lost_until)));
+        assert_eq!(town.banks.sum(Bank::Payers), if is_paid { BILL } else { 0 });
+        town.wait_until(midnight("02-20"));
+        town.recover();
+        town.wait_until(midnight("03-15"));
+        assert_eq!((town.banks.sum(Bank::Payers), town.owed(BORROWER).total()), (BILL, 0));
+        assert!(!town.was_late(BORROWER));
+    }
+}
+
+#[test]
+fn what_a_wallet_lacks_of_a_payout_goes_to_suspense_unless_the_bank_declines() {
+    for (is_paid, short) in [(true, AMOUNT), (false, 0)] {
+        let mut town = Town::new(LEVEL_MAX);
+        town.banks.mood = Mood::Slow(is_paid);
+        town.lose(|town| town.call(Call::WithdrawnGift, LOST).unwrap().unwrap());
+        town.recover();
+        town.wait(2 * HOUR_MS);
+        // A fee may come on top.
+        assert_eq!(town.suspense().map(|it| it / UNIT * UNIT), [0, short]);
+        assert_eq!(town.balance(POOR), 0);
+    }
+}
+
+#[test]
+fn the_shops_repeat_of_a_lost_refund_clears_it_before_or_after_the_recovery() {
+    for is_repeated_first in [false, true] {
+        let mut town = Town::new(LEVEL_MAX);
+        town.call(Call::PaymentOfCharge, LOST).unwrap().unwrap();
+        let refund = town.new_call(Call::Refund, LOST);
+        town.lose(|town| town.send(&refund).unwrap().unwrap());
+        if is_repeated_first {
+            town.send(&refund).unwrap().unwrap();
+        }
+        town.recover();
+        assert_eq!(town.suspense(), [0, if is_repeated_first { 0 } else { AMOUNT }]);
+        town.send(&refund).unwrap().unwrap();
+        town.wait(HOUR_MS);
+        assert_eq!((town.banks.sum(Bank::Cards), town.gain(SHOPPER)), (AMOUNT, 0));
+        assert_eq!(town.suspense(), [0, 0]);
+    }
+}
+
+#[test]
+fn the_debit_for_a_missing_service_order_waits_in_the_wallet_for_it() {
+    for call in [Call::CollectedService, Call::ServicePaidByHand] {
+        let (mut town, sent, _) = Town::having_lost(LEVEL_MAX, call);
+        town.recover();
+        assert_eq!(town.gain(SHOPPER), AMOUNT.cast_signed());
+        town.send(&sent).unwrap().unwrap();
+        let order = service_order::Body::read(&town.live.order(service_order_id(LOST)).unwrap());
+        assert_eq!(order.unwrap().state(town.live.now), ServiceOrderState::Done);
+        assert_eq!((town.banks.sum(Bank::Payers), town.gain(SHOPPER)), (AMOUNT, 0));
+    }
+}
+
+#[test]
+fn a_note_moves_money_only_for_the_payment_that_it_was_sealed_for() {
+    let mut town = Town::new(LEVEL_MAX);
+    town.lose(|town| [2, 3].map(|number| town.call(Call::PaymentToWallet, number)));
+    let [first, second] = &mut town.banks.rows[..] else { panic!("two payments") };
+    second.origin.note.clone_from(&first.origin.note);
+    first.origin.note.as_mut().unwrap().replace_range(30..36, "AAAAAA");
+    let shop = town.gain(SHOP);
+    town.recover();
+    assert_eq!(town.gain(SHOP), shop);
+    assert_eq!(town.gain(SHOPPER), town.banks.sum(Bank::Payers).cast_signed());
+}
+
+#[test]
+fn a_debit_without_a_note_goes_to_the_cards_holder_and_only_its_like_is_refused() {
+    let (mut town, sent, _) = Town::having_lost(LEVEL_5, Call::TopUp);
+    town.recover();
+    assert_eq!((town.gain(SHOPPER), town.suspense()), (AMOUNT.cast_signed(), [0, 0]));
+    town.wait(89 * DAY_MS);
+    assert!(matches!(town.send(&sent), Some(Err(Rejection::PossibleRepeat { .. }))));
+    town.call(Call::TopUp, LOST + 1).unwrap().unwrap();
+    town.wait(2 * DAY_MS);
+    town.call(Call::TopUp, LOST).unwrap().unwrap();
+}
+
+#[test]
+fn a_payout_without_a_note_is_held_and_listed() {
+    let (mut town, sent, _) = Town::having_lost(LEVEL_5, Call::Withdrawal);
+    town.recover();
+    assert_eq!((town.gain(SHOPPER), town.suspense()), (-AMOUNT.cast_signed(), [0, AMOUNT]));
+    assert!(matches!(town.send(&sent), Some(Err(Rejection::PossibleRepeat { .. }))));
+}
