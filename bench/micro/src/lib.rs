@@ -17,6 +17,7 @@ mod history;
 mod http;
 #[cfg(feature = "gateway")]
 mod leader;
+mod risk;
 mod tables;
 mod work;
 mod workloads;

@@ -38,6 +38,7 @@ pub const WORKLOADS: &[(&str, fn())] = &[
     ("greeted-share-of-100", || festival::greeted_claims(100)),
     ("checkout", checkouts),
     ("tables", crate::tables::use_tables),
+    ("risk", crate::risk::screen),
     #[cfg(feature = "gateway")]
     ("gateway", crate::gateway::read_and_answer),
     #[cfg(feature = "gateway")]

@@ -123,6 +123,10 @@ pub enum Plant {
     LastingSignature,
     /// A new password leaves the device keys.
     KeepDeviceKeys,
+    /// The risk rules do not count a payment to another shard.
+    UncountedPayments,
+    /// A challenge is stored as its key's outcome.
+    FinalChallenge,
 }
 
 impl Plant {

@@ -16,6 +16,7 @@ mod passwords;
 mod payroll;
 mod products;
 mod refunds;
+mod rules;
 mod service_orders;
 mod settings;
 mod signatures;
@@ -153,6 +154,7 @@ impl Client {
                 Work::Transaction => Box::pin(self.transact()).await,
                 Work::Flexible => Box::pin(self.transact_flexibly()).await,
                 Work::Session => Box::pin(self.race_session()).await,
+                Work::Rules => Box::pin(self.race_rules()).await,
                 Work::Appeal => self.appeal_against_freeze().await,
             }
             let pause = self.session.rng.time(0, 250);

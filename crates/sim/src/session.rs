@@ -366,6 +366,10 @@ impl Session {
                 self.oracle.gave(request, share);
                 Answer { outcome: Ok(posted), replayed }
             }
+            // The key is still free, so the oracle expects its outcome later.
+            Reply::Failure(Failure::RiskChallenged) => {
+                return Word::Outcome(Err(ledger::Rejection::RiskChallenged));
+            }
             Reply::Failure(failure) => {
                 if !matches!(self.way, Way::Nodes) {
                     trace.note(format_args!("client {number}: {key:032x} {}", failure.code()));

@@ -96,6 +96,8 @@ pub enum Work {
     Flexible,
     /// Customer sessions are used while they are ended. It too must be requested.
     Session,
+    /// Payments race against a risk rule's count, and for the answer to a challenge. It too must be requested.
+    Rules,
 }
 
 impl Work {

@@ -15,7 +15,7 @@ use strum::IntoEnumIterator as _;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
-const CAUGHT: [(Plant, u64); 54] = [
+const CAUGHT: [(Plant, u64); 56] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -70,6 +70,8 @@ const CAUGHT: [(Plant, u64); 54] = [
     (Plant::LateSignature, 1),
     (Plant::LastingSignature, 1),
     (Plant::KeepDeviceKeys, 1),
+    (Plant::UncountedPayments, 1),
+    (Plant::FinalChallenge, 1),
 ];
 
 /// The draw for [`Plant::PlainRead`], which needs many reads and deposed leaders. Only one ordinary
@@ -129,6 +131,9 @@ const ARCHIVE: &str = "nodes=3 shards=2 replicas=3 clients=16 archive=1000 harm=
 const SIGNATURES: &str =
     "nodes=3 shards=2 replicas=3 clients=12 harm=5000 work=password:1 faults=kill,lead";
 
+/// The draw for the bugs in risk rules.
+const RULES: &str = "nodes=3 shards=2 replicas=3 clients=8 harm=4000 work=rules:1 faults=kill,lead";
+
 /// A bug counts as missed after this many seeds.
 const SEEDS_MAX: u64 = 100;
 
@@ -185,6 +190,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         }
         Plant::TrustUpload | Plant::SkipUnreadable | Plant::MissOriginal => Some(ARCHIVE),
         Plant::LateSignature | Plant::LastingSignature | Plant::KeepDeviceKeys => Some(SIGNATURES),
+        Plant::UncountedPayments | Plant::FinalChallenge => Some(RULES),
         _ => None,
     }
 }

@@ -247,6 +247,23 @@ fn flexible_legs_hold_through_leader_deaths_splits_and_merges() {
 }
 
 #[test]
+fn no_race_gets_past_a_risk_rule() {
+    let draw = "nodes=3 shards=4 replicas=3 clients=12 groups=2 gateways=2 harm=6000 work=rules:1 \
+                faults=kill,lead,cut-off,regroup,gateway-kill";
+    let mut summary = Summary::default();
+    for seed in 1..=SEEDS {
+        let report = run(seed, &draw.parse().expect("a draw"), false);
+        assert!(report.broken.is_empty(), "{report}");
+        summary.add(&report);
+        let has = |end| summary.ends.contains_key(&format!("rules:{end}"));
+        if summary.counted > 0 && ["denied", "answered", "withdrawn"].into_iter().all(has) {
+            return;
+        }
+    }
+    panic!("too few faults, or not every verdict: {summary}");
+}
+
+#[test]
 fn no_gateway_serves_a_session_whose_end_was_answered() {
     let draw = "nodes=3 shards=2 replicas=3 clients=16 gateways=2 harm=8000 work=session:1 \
                 faults=kill,lead,cut-off,regroup,gateway-cut,gateway-pause";

@@ -245,7 +245,7 @@ impl Ledger {
         });
         let is_forgotten = |why: Rejection| {
             matches!(why, Rejection::MethodNotEnabled | Rejection::TableChanged)
-                || why.deferral().is_some()
+                || (why.deferral().is_some() && !Plant::FinalChallenge.is_on())
                 || Plant::ForgetRejections.is_on()
         };
         if !result.is_err_and(is_forgotten) {

@@ -73,6 +73,7 @@ mod reruns;
 mod restored_access;
 mod restricted;
 mod risk;
+mod risk_rules;
 mod rotation;
 mod safe_defaults;
 mod sandbox;

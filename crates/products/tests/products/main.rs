@@ -33,6 +33,7 @@ mod references;
 mod repayments;
 mod replay;
 mod restrictions;
+mod risk;
 mod schedules;
 mod scores;
 mod senders;

@@ -129,6 +129,20 @@ impl Scene {
         self.outcome(key).unwrap()
     }
 
+    /// As [`Self::ask`], under the key of an earlier request.
+    pub(super) fn ask_again(&mut self, key: u64, tenant: TenantId, command: Command) -> Outcome {
+        let next = std::mem::replace(&mut self.keys, key - 1);
+        self.outcomes.clear();
+        let outcome = self.ask(tenant, command);
+        self.keys = next;
+        outcome
+    }
+
+    /// The key of the latest request.
+    pub(super) const fn last_key(&self) -> u64 {
+        self.keys
+    }
+
     /// As [`Self::ask`], for a step that tenant isolation may reject.
     pub(super) fn attempt(&mut self, party: Party, command: Command) {
         self.submit(party.tenant, command);

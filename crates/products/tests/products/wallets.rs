@@ -7,6 +7,8 @@
     reason = "a test that panics has failed"
 )]
 
+mod screening;
+
 use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX, Name, Record};
 use ledger::feature::LEVEL_5;
 use ledger::{

@@ -10,7 +10,7 @@ use super::identities::pay;
 use crate::accounts;
 use crate::work::Work;
 
-const PASSWORD: Proof = Proof([0xfd; 32]);
+pub(super) const PASSWORD: Proof = Proof([0xfd; 32]);
 
 /// Each payment, in minor units.
 const PAID: u64 = 10;
@@ -56,7 +56,7 @@ impl Client {
     }
 }
 
-fn authorize(payee: AccountId, amount: Amount, times: u64) -> Action {
+pub(super) fn authorize(payee: AccountId, amount: Amount, times: u64) -> Action {
     Action::Wallet(WalletAction::Authorize {
         nonce: 0,
         verification: Verification::Password(PASSWORD),

@@ -10,8 +10,8 @@
 use bincode::{Decode, Encode};
 use ledger::directory::Reporter;
 use ledger::{
-    AccountId, AccountKind, Amount, Effect, Feature, HoldId, Key, Order, OrderId, Posted, Present,
-    RefusedDebit, Rejection, RiskRecord, Step, Time, TransferId,
+    AccountId, AccountKind, Amount, Effect, Feature, HoldId, Key, Order, OrderId, Plant, Posted,
+    Present, RefusedDebit, Rejection, RiskRecord, Step, Time, TransferId,
 };
 
 use super::Authorized;
@@ -176,6 +176,11 @@ impl Body {
                     && self.use_answer(outgoing, consent, present));
             self.apply_verdict(outgoing, &features, can_stop, record, present)?
         };
+        if Plant::UncountedPayments.is_on()
+            && account_of(outgoing.payee).is_some_and(|it| present.account(it).is_none())
+        {
+            return Ok(effects);
+        }
         if outgoing.is_hold {
             self.profile.observe_hold(minor, now);
         } else if outgoing.kind != Kind::TopUp {

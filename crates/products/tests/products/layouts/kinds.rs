@@ -67,6 +67,7 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("ledger/owner-record", decode::<ledger::OwnerRecord>),
     ("ledger/rejection", decode::<ledger::Rejection>),
     ("ledger/reversed", decode::<ledger::Reversed>),
+    ("risk/finding", decode::<products::risk::Finding>),
     ("ledger/risk-record", decode::<ledger::RiskRecord>),
     ("ledger/scoped-key", decode::<ledger::ScopedKey>),
     ("ledger/selection", decode::<lists::Selection>),
