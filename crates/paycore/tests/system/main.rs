@@ -11,6 +11,7 @@ mod annotations;
 mod architecture;
 mod archive;
 mod audit;
+mod backtest;
 mod backup;
 mod bad_days;
 mod bank_files;
