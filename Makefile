@@ -217,7 +217,8 @@ upgrade: released next-level
 	$(NEXT_LEVEL) $(TEST) --test ledger --test products next_level::
 	PAYCORE_RELEASED=$(CURDIR)/target/released/$(RELEASED)/paycore \
 		$(TEST) --test compatibility -- --ignored --nocapture upgrade:: last_release_stored
-	PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore $(TEST) --test system -- --ignored --nocapture upgrade::
+	PAYCORE_RELEASED=$(CURDIR)/target/released/$(RELEASED)/paycore PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore \
+		$(TEST) --test system -- --ignored --nocapture upgrade::
 
 # At least STEPS random cluster operations under load, then an upgrade.
 STEPS ?= 24

@@ -21,7 +21,7 @@ export function syncClock() {
 
 export const randomHex = (digits: number) => Array.from(crypto.getRandomValues(new Uint8Array(digits)), (byte) => (byte % 16).toString(16)).join('');
 
-/** A UUIDv7 if the ledger's time is known. Soon after a restore, only such a key may use a card. */
+/** A UUIDv7 if the ledger's time is known. */
 export function newKey(): string {
   if (leadMs === undefined) return `web-${randomHex(24)}`;
   return `${(Date.now() + leadMs).toString(16).padStart(12, '0')}7${randomHex(3)}8${randomHex(15)}`;

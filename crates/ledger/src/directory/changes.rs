@@ -136,6 +136,7 @@ impl Ledger {
         let is_taken = self.directory.get(name).is_some() && *record != Record::Gone;
         let earliest = self.now.plus_ms(TABLE_NOTICE_MS);
         let is_initial = |at| *record != Record::Gone && self.is_initial_table(at, fetched);
+        let needs = |feature| self.has(feature).then_some(()).ok_or(Rejection::InvalidCommand);
         match name {
             // Only reports from nodes and shards change these.
             Name::Node(_)
@@ -151,36 +152,23 @@ impl Ledger {
             | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),
-            Name::ProtectedByDefault(_) if !self.has(Feature::ProtectedWallets) => {
-                Err(Rejection::InvalidCommand)
-            }
+            Name::ProtectedByDefault(_) => needs(Feature::ProtectedWallets),
             Name::Setting(_, setting)
                 if !self.has(setting.feature()) || self.has(Feature::UniformRules) =>
             {
                 Err(Rejection::InvalidCommand)
             }
-            Name::LendingCap(..) if !self.has(Feature::LendingCaps) => {
-                Err(Rejection::InvalidCommand)
+            Name::LendingCap(..) => needs(Feature::LendingCaps),
+            Name::SupportUrl(_) => needs(Feature::SupportUrls),
+            Name::RevokedKey(..) => needs(Feature::LeakedKeys),
+            Name::KeptMethods(_) => needs(Feature::EnabledMethods),
+            Name::Biller(tenant, account) => {
+                needs(Feature::HouseholdBills)?;
+                self.directory.check_biller(*tenant, *account)
             }
-            Name::SupportUrl(_) if !self.has(Feature::SupportUrls) => {
-                Err(Rejection::InvalidCommand)
-            }
-            Name::Biller(..) if !self.has(Feature::HouseholdBills) => {
-                Err(Rejection::InvalidCommand)
-            }
-            Name::RevokedKey(..) => {
-                self.has(Feature::LeakedKeys).then_some(()).ok_or(Rejection::InvalidCommand)
-            }
-            Name::KeptMethods(_) => {
-                self.has(Feature::EnabledMethods).then_some(()).ok_or(Rejection::InvalidCommand)
-            }
-            Name::Biller(tenant, account) => self.directory.check_biller(*tenant, *account),
             Name::Tenant(_)
-            | Name::SupportUrl(_)
-            | Name::LendingCap(..)
             | Name::Setting(..)
             | Name::AllTenants
-            | Name::ProtectedByDefault(_)
             | Name::MerchantFee(..)
             | Name::RuleFile(_)
             | Name::RulePart(..)

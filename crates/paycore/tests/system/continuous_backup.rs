@@ -12,7 +12,6 @@ mod cluster_changes;
 mod day_offset;
 mod disks;
 mod drill;
-mod lost_payout;
 mod refusals;
 mod s3;
 mod seeded;

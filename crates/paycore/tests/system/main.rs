@@ -64,6 +64,7 @@ mod phone;
 mod processes;
 mod purge;
 mod read_all;
+mod recovery;
 mod reference;
 mod refunds;
 mod regrouping;

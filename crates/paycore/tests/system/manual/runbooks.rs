@@ -1,4 +1,4 @@
-//! Runs the "Try" sections of the pages on backups, as written. Only the topologies' ports differ.
+//! Runs the "Try" sections of the pages on backups, as written. Only the ports differ.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,17 +16,23 @@ fn run(name: &str, heading: &str) {
     let script: Vec<_> = blocks.flat_map(|block| block.lines).map(checked).collect();
 
     let home = tempfile::tempdir().unwrap();
-    let ports = (7_100..7_110).chain([7_200]);
+    let ports = (7_100..7_110).chain([7_200, 7_300]);
     let addresses: BTreeMap<_, _> =
         ports.map(|port| (format!("127.0.0.1:{port}"), free())).collect();
+    let moved =
+        |text: String| addresses.iter().fold(text, |text, (old, new)| text.replace(old, new));
     fs::create_dir(home.path().join("cluster-config")).unwrap();
     for file in ["cluster-config/dev-1.toml", "cluster-config/dev-3.toml"] {
         let text = fs::read_to_string(root().join(file)).unwrap();
-        let text = addresses.iter().fold(text, |text, (old, new)| text.replace(old, new));
-        fs::write(home.path().join(file), text).unwrap();
+        fs::write(home.path().join(file), moved(text)).unwrap();
     }
     let endpoint = format!("http://{}", addresses["127.0.0.1:7100"]);
-    shell::run(name, &script.join("\n"), home.path(), &[("PAYCORE__CLIENT__ENDPOINT", &endpoint)]);
+    shell::run(
+        name,
+        &moved(script.join("\n")),
+        home.path(),
+        &[("PAYCORE__CLIENT__ENDPOINT", &endpoint)],
+    );
 }
 
 #[test]
@@ -42,4 +48,9 @@ fn a_continuous_backup_is_restored_to_a_time() {
 #[test]
 fn a_cluster_is_recovered_from_one_disk() {
     run("docs/backup.md", "Try a recovery");
+}
+
+#[test]
+fn a_lost_top_up_is_recovered() {
+    run("docs/backup.md", "Cards after a restore");
 }
