@@ -11,6 +11,7 @@ import Lending from './pages/lending/Lending.svelte';
 import Overview from './pages/overview/Overview.svelte';
 import Payments from './pages/payments/Payments.svelte';
 import TrialBalance from './pages/reports/TrialBalance.svelte';
+import Risk from './pages/risk/Risk.svelte';
 import Score from './pages/score/Score.svelte';
 import Search from './pages/search/Search.svelte';
 import Webhooks from './pages/webhooks/Webhooks.svelte';
@@ -30,6 +31,7 @@ export function pagesOf({ scope, is_demo }: Caller): PageEntry[] {
     { path: 'overview', title: t('Overview', '总览'), icon: 'M4 20h16M7 16v-5M12 16V5M17 16V9', component: Overview },
     { path: 'accounts', title: t('Accounts', '账户'), icon: 'M5 3h14v18H5zM9 3v18M12 8h4M12 12h4', component: Accounts },
     { path: 'payments', title: t('Transfers and charges', '转账与收款'), icon: 'M4 8h16l-4-4M20 16H4l4 4', component: Payments },
+    { path: 'risk', title: t('Risk', '风控'), icon: 'M12 3l8 3v6c0 4.5-3.4 7.6-8 9-4.6-1.4-8-4.5-8-9V6zM12 8v5M12 16h.01', component: Risk },
     { path: 'trial-balance', title: t('Trial balance', '试算平衡'), icon: 'M12 4v16M8 20h8M6 7h12M6 7l-3 7h6zM18 7l-3 7h6z', component: TrialBalance },
     { path: 'envelopes', title: t('Red envelopes', '红包'), icon: 'M5 3h14v18H5zM5 7l7 4 7-4M12 11v3', component: Envelopes },
     { path: 'credit', title: t('Cards and credit', '银行卡与信用'), icon: 'M3 5h18v14H3zM3 10h18M7 15h4', component: Credit },

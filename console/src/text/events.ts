@@ -16,7 +16,7 @@ const CHANGES: Record<string, string> = {
   bound: '已绑定', changed: '已变更', unbound: '已解绑', owes: '账单待还', owes_shared: '共享的账单待还', autopay_missed: '自动扣款失败', plan_missed: '预约还款失败',
   removed: '已移除', issued: '已出账', due_soon: '即将到期', autopay_set: '自动还款已设置', autopay_blocked: '自动还款受阻', autopay_ended: '自动缴费已失效',
   reactivated: '已恢复', accelerated: '提前到期', failed: '失败', bounced: '已退票', password_changed: '支付密码已设置', password_locked: '支付密码已锁定',
-  kept: '已代管', challenged: '需验证', granted: '已通过', referred: '转人工审核', refused: '已拒绝', dispute_upheld: '争议成立', dispute_rejected: '争议被驳回',
+  kept: '已代管', flagged: '已标记', challenged: '需验证', denied: '已拒绝', granted: '已通过', referred: '转人工审核', refused: '已拒绝', dispute_upheld: '争议成立', dispute_rejected: '争议被驳回',
   restructuring_requested: '申请重组', restructuring_granted: '已重组', restructuring_refused: '重组被拒绝', waived: '已减免', settled_early: '提前结清',
   collection_failed: '扣款失败', defaulted: '已违约', zone_changed: '等级变化',
 };

@@ -19,7 +19,7 @@ const CHINESE: Record<string, string> = {
   upheld: '申诉成立', rejected: '已驳回', finally_rejected: '最终驳回', created: '已创建', confirmed: '已确认', completed: '待收款',
   revoked: '已取消', on: '投递中', off: '已停止', gone: '已失效', read: '只读', lender: '贷款方', tenant: '租户', admin: '管理员',
   running: '运行中', stopped: '已停止', cut_off: '已断网', up: '在线', down: '离线', drained: '已排空',
-  allow: '放行', allow_by_default: '默认放行', challenge: '需验证', hold: '暂缓', deny: '拒绝', funds: '资金账单', trade: '交易账单',
+  allow: '放行', flag: '标记', allow_by_default: '默认放行', challenge: '需验证', hold: '暂缓', deny: '拒绝', funds: '资金账单', trade: '交易账单',
   opening_balance: '期初余额', freeze: '冻结', password_reset: '重置密码', api_key: 'API 密钥', table: '参数表', suspense: '挂账',
   bank: '银行', membership: '集群成员', level: '功能级别', clock: '时钟', service: '服务', service_order: '服务订单', order: '订单',
   internal: '内部错误', unknown: '原因未知', unasked: '银行主动付款', clearing: '挂账清理', unlisted: '银行未列示', settlement: '银行结算',

@@ -69,13 +69,13 @@ async function startCluster() {
 }
 
 /** Calls the gateway as the operator, for the tenant. A call with a body is a POST. The first call starts the cluster. */
-export async function api(path, body) {
+export async function api(path, body, key) {
   await (started ??= startCluster());
-  return call(path, body);
+  return call(path, body, key);
 }
 
-async function call(path, body) {
-  const answer = await send(`/v1/${path}`, JSON.stringify(body), path === 'clock:advance' ? {} : { 'Idempotency-Key': randomUUID() });
+async function call(path, body, key = randomUUID()) {
+  const answer = await send(`/v1/${path}`, JSON.stringify(body), path === 'clock:advance' ? {} : { 'Idempotency-Key': key });
   if (answer.status >= 300) throw new Error(`${path}: ${JSON.stringify(answer.body)}`);
   return answer.body;
 }

@@ -51,4 +51,5 @@ export interface Security {
   protection: { standing_authorizations: StandingAuthorization[]; limits: Limit[]; device_keys?: shared.DeviceKey[]; enabled_methods?: string[] };
   service_authorizations: { service: string; authorized: boolean; day_max?: Money }[];
   credit_autopays: { line: string; autopay: string }[];
+  risk_decisions: { verdict: string; subject: string; reason?: string }[];
 }

@@ -20,7 +20,8 @@ export async function write<T = Posted>(path: string, body: object = {}, key: st
       return answer;
     } catch (error) {
       const pause = PAUSES_MS[attempt];
-      if (!(error instanceof Problem && error.isOpen) || !pause) throw error;
+      // A risk hold lasts far longer than these pauses.
+      if (!(error instanceof Problem && error.isOpen) || error.code === 'RISK_HELD' || !pause) throw error;
       onRetry?.(error);
       await new Promise((resume) => setTimeout(resume, pause));
       // Another customer's session must not carry this request.

@@ -12,17 +12,19 @@
   import Receipt from './Receipt.svelte';
   import { type Confirmation, isSignable } from './confirmation';
   import { payingKey } from './passkey';
+  import { STOPS, reasonText } from './risk';
   import { sheet } from './sheet.svelte';
 
   let { shown }: { shown: Confirmation } = $props();
   // It is read once, and not again after each write.
   const security: Query<Security> = new Query(() => session.account, async () => security.data ?? recentSecurity());
   const keys = $derived(security.data && (security.data.protection.device_keys ?? []));
-  const passkey = $derived(isSignable(shown) ? payingKey(keys) : undefined);
+  const passkey = $derived(isSignable(shown) && !sheet.reason ? payingKey(keys) : undefined);
   // The API does not say whose account is frozen.
   const frozen = query<Security>(() => (sheet.stage === 'failed' && sheet.code === 'ACCOUNT_FROZEN' ? `${session.account}/security` : ''));
   const isOwnFreeze = $derived(frozen.data?.freezes.length);
-  const failure = $derived(isOwnFreeze ? t('This wallet is frozen. Contact customer support to unfreeze it.', '本钱包已冻结，如需解冻请联系客服。') : sheet.error);
+  const cause = $derived(sheet.reason && sheet.code in STOPS ? reasonText(sheet.reason) + t(' ', '') : '');
+  const failure = $derived(isOwnFreeze ? t('This wallet is frozen. Contact customer support to unfreeze it.', '本钱包已冻结，如需解冻请联系客服。') : cause + sheet.error);
   let dialog: HTMLDialogElement;
   $effect(() => dialog.showModal());
 
@@ -56,7 +58,17 @@
         <button class="plain" onclick={() => sheet.choose(true)}>{t('Use the password', '改用支付密码')}</button>
       </div>
     </div>
+  {:else if sheet.stage === 'warning'}
+    <div class="outcome stack" role="alert">
+      <Status tone="warn" title={t('This could be a scam', '当心诈骗')} text={reasonText(sheet.reason)} />
+      <p class="warning">
+        {t('Nothing has been paid yet. If somebody is hurrying you, promising a reward, or claiming to be the police or a bank, do not pay.', '尚未付款。如果有人催促你付款、许诺回报，或自称公检法、银行人员，请勿付款。')}
+      </p>
+      <button class="primary" onclick={() => sheet.close()}>{t('Do not pay', '取消付款')}</button>
+      <button class="plain" onclick={() => sheet.choose(true)}>{t('Pay anyway', '仍要付款')}</button>
+    </div>
   {:else if sheet.stage === 'password'}
+    {#if sheet.reason}<p class="warning">{reasonText(sheet.reason)}</p>{/if}
     <Keypad error={sheet.error} verb={shown.amount ? t('Confirm', '确认') : t('OK', '确定')} onsubmit={(password) => sheet.submit(password, keys)} />
     {#if passkey}<button class="plain other" onclick={() => sheet.choose(false)}>{t('Use the passkey', '改用通行密钥')}</button>{/if}
   {:else}

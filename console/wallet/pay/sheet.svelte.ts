@@ -2,7 +2,7 @@
 //
 // A payment is stored with its idempotency key before it is sent. Whatever interrupts it, only that request is ever sent again,
 // and the account starts no other payment until the ledger has answered. A refused signature leaves the key free, so the password
-// then sends the same request under it.
+// then sends the same request under it. So does a risk challenge, once the customer has seen its warning.
 
 import { newKey, syncClock } from '../../src/api/clock';
 import { Problem, idOf } from '../../src/api/http';
@@ -16,6 +16,7 @@ import { type Confirmation, isSignable } from './confirmation';
 import { type Entry, journal } from './journal';
 import { offer } from './offer.svelte';
 import { forgetOwnKey, ownKey, sign } from './passkey';
+import { STOPS, readReason } from './risk';
 
 /** These refuse the caller before the ledger is asked, so they say nothing about an earlier attempt. */
 const REFUSALS = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
@@ -26,7 +27,7 @@ const BAD_SIGNATURES = ['SIGNATURE_INVALID', 'SIGNATURE_EXPIRED', 'DEVICE_KEY_NO
 /** A gateway that knows no signatures misses the idempotency key. That says nothing about an attempt through another gateway. */
 const isUnsupported = ({ code }: Problem) => code === 'MISSING_KEY' || code === 'LEVEL_TOO_LOW';
 
-type Stage = 'password' | 'sending' | 'checking' | 'unknown' | 'done' | 'failed';
+type Stage = 'password' | 'warning' | 'sending' | 'checking' | 'unknown' | 'done' | 'failed';
 
 class Sheet {
   shown = $state.raw<Confirmation>();
@@ -34,6 +35,8 @@ class Sheet {
   error = $state('');
   /** The API's code for that error. */
   code = $state('');
+  /** Why a risk rule has stopped it, if one has. Only the password can then confirm it. */
+  reason = $state('');
   posted = $state.raw<Posted>();
   /** Whether it shows a payment from before a reload, or from another tab. */
   isResumed = $state(false);
@@ -50,7 +53,7 @@ class Sheet {
 
   open(confirmation: Confirmation) {
     if (this.shown || this.resume()) return;
-    [this.shown, this.stage, this.error, this.isResumed, this.usesPassword] = [confirmation, 'password', '', false, false];
+    [this.shown, this.stage, this.error, this.isResumed, this.usesPassword, this.reason] = [confirmation, 'password', '', false, false, ''];
   }
 
   /** Starts afresh for the session's account. */
@@ -67,7 +70,7 @@ class Sheet {
     const entry = journal.pending(session.account) ?? journal.unseen(session.account);
     this.isWaiting = false;
     if (!entry) return false;
-    [this.shown, this.stage, this.error, this.isResumed] = [entry, 'checking', '', true];
+    [this.shown, this.stage, this.error, this.isResumed, this.reason] = [entry, 'checking', '', true, ''];
     void this.#send(entry, entry.body, true);
     return true;
   }
@@ -78,7 +81,7 @@ class Sheet {
     const [{ account }, epoch] = [session, this.#epoch];
     const entry = { ...this.shown, key: this.shown.key ?? newKey() };
     [this.stage, this.error] = ['sending', ''];
-    const offersPasskey = keys && entry.amount && isSignable(entry) && !entry.path.includes('/closure:') && (await offer.isDue(keys));
+    const offersPasskey = keys && entry.amount && !this.reason && isSignable(entry) && !entry.path.includes('/closure:') && (await offer.isDue(keys));
     if (epoch !== this.#epoch) return;
     try {
       if (entry.authorized) await write(`${account}/authorizations`, { password, payments: [entry.authorized] });
@@ -165,6 +168,7 @@ class Sheet {
       if (epoch !== this.#epoch) return false;
       if (isUnknown) [this.shown, this.stage] = [entry, 'unknown'];
       else if (isTooNew || BAD_SIGNATURES.includes(error.code)) this.#fallBack(entry, error);
+      else if (error.code in STOPS) await this.#stop(entry, error);
       else this.#fail(error);
       return false;
     }
@@ -175,6 +179,16 @@ class Sheet {
     if (error.code === 'DEVICE_KEY_NOT_FOUND') forgetOwnKey();
     this.shown = { ...entry, signed: undefined } as Entry;
     this.choose(true, BAD_SIGNATURES.includes(error.code) ? caught(error) : t('Passkeys do not work at present. Enter your password.', '通行密钥暂不可用，请输入支付密码。'));
+  }
+
+  async #stop(entry: Entry, error: Problem) {
+    const epoch = this.#epoch;
+    const reason = await readReason(error.code, entry.key);
+    if (epoch !== this.#epoch) return;
+    this.reason = reason;
+    // Only a new authorization answers a challenge.
+    if (error.code !== 'RISK_CHALLENGED' || !reason || !entry.authorized) return this.#fail(error);
+    [this.shown, this.stage] = [{ ...entry, signed: undefined } as Entry, 'warning'];
   }
 
   #fail(error: unknown) {

@@ -75,6 +75,9 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
   PLAN_TIME_OUT_OF_RANGE: ['Choose a date within the next 400 days.', '请选择未来 400 天内的日期。'],
   NO_CLOSURE_NOTICE: ['The notice is no longer in force.', '注销通知已失效。'],
   ALREADY_OBJECTED: ['You have already objected to this notice.', '你已对此通知提出过异议。'],
+  TOO_MANY_FRAUD_REPORTS: ['Too many reports are waiting for review. Contact customer support.', '等待审核的举报过多，请联系客服。'],
+  RISK_HELD: ['For your safety it was not made. Try again later, or contact customer support.', '为保障资金安全，本次未付款。请稍后再试，或联系客服。'],
+  RISK_DENIED: ['For your safety it was declined. If you need to make it, contact customer support.', '为保障资金安全，本次付款已被拒绝。如确需付款，请联系客服。'],
   RISK_CHALLENGED: ['This needs a further check. Contact customer support.', '此操作需要进一步验证，请联系客服。'],
 };
 

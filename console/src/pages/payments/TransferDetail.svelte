@@ -1,5 +1,6 @@
 <script lang="ts">
   import { reverse } from '../../actions/payments';
+  import { reportFraud } from '../../actions/risk';
   import { nameOf } from '../../api/http';
   import type { Transfer } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
@@ -22,9 +23,11 @@
 
   const isReversible = ({ kind, exact_kind, state, legs, reversed_by }: Transfer) =>
     kind === 'transfer' && !exact_kind && state === 'posted' && legs.length === 1 && !reversed_by;
+  const isReportable = ({ kind, state, legs }: Transfer) => ['transfer', 'post', 'charge', 'offer'].includes(kind) && state === 'posted' && legs.length === 1;
 </script>
 
 <Heading title={id} back={['payments', back]}>
+  {#if found.data && isReportable(found.data)}<Act action={reportFraud(found.data.name)} look="" />{/if}
   {#if found.data && isReversible(found.data)}<Act action={reverse(found.data)} text={t('Reverse', '冲正')} look="primary" />{/if}
 </Heading>
 <Loaded query={found}>

@@ -11,9 +11,10 @@
   import Loaded from '../../ui/Loaded.svelte';
   import Name from '../../ui/Name.svelte';
   import Reference from '../../ui/Reference.svelte';
+  import ReportFraud from '../../ui/ReportFraud.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
-  import { kindOf, otherOf, payeeOf, postingId } from './postings';
+  import { isReportable, kindOf, otherOf, payeeOf, postingId } from './postings';
 
   let { id }: { id: string } = $props();
   const found = new Query(() => id, async () => (await postingsAt(Number(/^\d{1,13}/.exec(id)?.[0] ?? 0))).filter((posting) => postingId(posting) === id));
@@ -39,6 +40,7 @@
         </div>
         {#if other.includes('/credit-lines/')}<div class="list"><Row icon="credit" title={word(idOf(other))} href="/line/{idOf(other)}" /></div>{/if}
         <Reference of={posting.transfer} other={payee} />
+        {#if payee && isReportable(posting)}<ReportFraud transfer={posting.transfer} {payee} />{/if}
       {:else}
         <p class="card empty">{t('This does not exist. Check the link.', '内容不存在，请检查链接。')}</p>
       {/if}

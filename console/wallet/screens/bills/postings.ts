@@ -31,6 +31,9 @@ export function payeeOf(posting: Posting): string | undefined {
   return isNamed ? other : undefined;
 }
 
+/** Whether it pays somebody else, and does not give money back. */
+export const isReportable = (posting: Posting) => posting.side === 'debit' && !['reversal', 'return', 'refund'].includes(kindOf(posting));
+
 /** What the customer's own money was moved for: a credit line, or the payment that a card funds. */
 export const purposeOf = (posting: Posting) => (isPassing(posting) || otherOf(posting).includes('/credit-lines/') ? otherOf(posting) : undefined);
 

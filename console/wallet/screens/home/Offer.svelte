@@ -4,19 +4,25 @@
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
   import { time } from '../../../src/text/time';
-  import type { Offer } from '../../api/resources';
+  import type { Offer, Page, Posting } from '../../api/resources';
   import { write } from '../../api/write';
   import { session } from '../../state/session.svelte';
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Name from '../../ui/Name.svelte';
   import Reference from '../../ui/Reference.svelte';
+  import ReportFraud from '../../ui/ReportFraud.svelte';
   import Screen from '../../ui/Screen.svelte';
   import Status from '../../ui/Status.svelte';
+  import { otherOf } from '../bills/postings';
 
   let { id }: { id: string } = $props();
   const POLL_MS = 3000;
   const offer = query<Offer>(() => `offers/${id}`, POLL_MS);
+  // An offer does not name the transfer that has paid it.
+  const isSent = $derived(offer.data?.state === 'accepted' && offer.data.sender_account === session.account);
+  const postings = query<Page<Posting>>(() => (isSent ? `${session.account}/postings?kind=offer&limit=1000` : ''));
+  const paid = $derived(postings.data?.data.find((one) => one.side === 'debit' && otherOf(one) === offer.data?.name));
 </script>
 
 <Screen title={t('Transfer', '转账')} back="/">
@@ -45,6 +51,7 @@
         <Form verb={t('Return it', '退还')} look="" run={() => write(`${name}:return`)} />
       {/if}
       <Reference of={name} {other} />
+      {#if paid}<ReportFraud transfer={paid.transfer} payee={other} />{/if}
     {/snippet}
   </Loaded>
 </Screen>
