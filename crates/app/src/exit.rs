@@ -37,7 +37,10 @@ pub const BAD_FIELD: u8 = 2;
 pub const MEANINGS: &[(u8, &str)] = &[
     (0, "Success, or the reader of a stream closed the pipe."),
     (Verdict::Violated.exit(), "A check, such as `audit` or `verify`, found a violation."),
-    (BAD_FIELD, "A field is invalid. For `bench` and `verify`: a check was inconclusive."),
+    (
+        BAD_FIELD,
+        "A field is invalid. For `bench`, `verify` and `sandbox`: a check was inconclusive.",
+    ),
     (REJECTED, "The request was rejected."),
     (4, "The account or other object was not found."),
     (5, "The idempotency key was already used for a different request."),

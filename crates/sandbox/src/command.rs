@@ -49,9 +49,10 @@ enum Command {
     /// Test that a bank adapter pays once, refuses what it must, and can recover a restored cluster's payments
     ///
     /// It needs no cluster, and uses cluster names of its own. It pays a few minor units to and from a test card, so
-    /// connect the adapter to your bank's test system. Exits with 1 if the adapter fails a scenario.
+    /// connect the adapter to your bank's test system. Exits with 1 if the adapter fails a scenario, and with 2 if one
+    /// could be tried only in part.
     #[command(
-        after_help = "Example:\n  paycore sandbox adapter http://127.0.0.1:7300 --secret bank.secret"
+        after_help = "Example:\n  paycore sandbox adapter http://127.0.0.1:7300 --secret bank.secret --disposable"
     )]
     Adapter(Box<adapter::Args>),
 }

@@ -84,7 +84,7 @@ impl Report {
         Self { subject, scenarios, summary }
     }
 
-    /// The command's failure, if a scenario has failed or could not be played.
+    /// The command's failure, unless every scenario passed.
     pub(crate) fn verdict(&self) -> Result<(), Failure> {
         let check = |verdict, what: &str, is_wanted: fn(&Outcome) -> bool| {
             let rows = self.scenarios.iter().filter(|row| is_wanted(&row.outcome));
@@ -96,7 +96,12 @@ impl Report {
         };
         let failed = format!("the {} failed", self.subject);
         check(Verdict::Violated, &failed, |it| matches!(it, Outcome::Failed(_)))?;
-        check(Verdict::Crashed, "the sandbox could not play", |it| matches!(it, Outcome::Error(_)))
+        check(Verdict::Crashed, "the sandbox could not play", |it| {
+            matches!(it, Outcome::Error(_))
+        })?;
+        check(Verdict::Undecided, "the sandbox could not finish", |it| {
+            matches!(it, Outcome::Partial(_))
+        })
     }
 }
 

@@ -119,7 +119,8 @@ impl<'a> Adapter<'a> {
 
     /// The exit code, and the scenarios that have not passed.
     fn check(&mut self) -> (i32, Vec<Value>) {
-        let words = format!("sandbox adapter {} --secret bank.secret -o json", self.address);
+        let words =
+            format!("sandbox adapter {} --secret bank.secret --disposable -o json", self.address);
         let mut command = self.cluster.command(&words);
         command.args(["--restart", RESTART]).env("PATH", std::env::var_os("PATH").unwrap());
         let mut check = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -156,8 +157,10 @@ fn home() -> Cluster {
 #[test]
 fn the_example_passes_and_a_file_that_is_not_due_is_not_called_passed() {
     let home = home();
+    let (code, _, err) = home.run(&format!("sandbox adapter {} --secret bank.secret", free()));
+    assert!(code == 64 && err.contains("--disposable"), "{err}");
     let (code, rows) = Adapter::start(&home, EXAMPLE, "").check();
-    assert!(code == 0 && rows.len() == 1, "{rows:?}");
+    assert!(code == 2 && rows.len() == 1, "{rows:?}");
     assert!(rows[0]["name"] == "the daily file" && rows[0]["result"] == "partial", "{rows:?}");
 
     // The next run also looks for the first one's payments.

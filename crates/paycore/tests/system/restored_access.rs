@@ -168,9 +168,10 @@ fn a_restore_is_refused_while_an_old_node_answers() {
     old.json(BACK_UP);
     let backup = old.home.path().join("backup").display().to_string();
     let restore = format!("cluster restore {backup} --topology cluster.toml --node 1 --data new");
+    let address = old.address(1);
     let assert_refused = |cluster: &Cluster, who: &str| {
         let (code, _, err) = cluster.run(&restore);
-        let named = format!("{who} at {}", old.address(1));
+        let named = format!("{who} at {address}");
         assert!(code == 3 && err.contains("NODE_ALIVE") && err.contains(&named), "{code}: {err}");
         assert!(!cluster.home.path().join("new").exists());
     };
@@ -186,6 +187,14 @@ fn a_restore_is_refused_while_an_old_node_answers() {
     assert_refused(&elsewhere, "node 1");
 
     old.json(&format!("{restore} --drill"));
+
+    // A restored cluster at the old address has disks that the backup does not know.
+    old.kill_node(1);
+    std::fs::remove_dir_all(old.data(1)).unwrap();
+    old.json(RESTORE);
+    old.start_node(1);
+    old.leader();
+    assert_refused(&elsewhere, "node 1");
     old.kill_node(1);
     elsewhere.json(&restore);
 }

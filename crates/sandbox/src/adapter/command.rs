@@ -26,6 +26,9 @@ pub(crate) struct Args {
     /// File with the secret that the adapter shares with paycore
     #[arg(long, value_name = "FILE")]
     secret: PathBuf,
+    /// Declare that the adapter is connected to a bank's test system, and that no real cluster uses it; required
+    #[arg(long)]
+    disposable: bool,
     /// Number of a test card that the bank pays to and debits; never a real one
     #[arg(long, value_name = "NUMBER", default_value = "4111111111111111")]
     pub(super) test_card: String,
@@ -77,6 +80,13 @@ const SCENARIOS: [(&str, Scenario); 10] = [
 ];
 
 pub(crate) async fn examine(args: &Args, screen: &Screen) -> Result<(), Failure> {
+    // An adapter on loopback may be a real one's sidecar.
+    if !args.disposable {
+        let what =
+            format!("{}: the check would make payments, which stay in the bank's files", args.url);
+        return Err(Failure::usage(what)
+            .with_hint("if the adapter is connected to a test system, pass --disposable"));
+    }
     let (ca, cert, key) =
         (args.bank_ca.as_deref(), args.bank_cert.as_deref(), args.bank_key.as_deref());
     let http = TlsFiles { ca, cert, key }.client("the adapter", &args.url, Path::new(""))?;

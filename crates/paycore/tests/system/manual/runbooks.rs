@@ -1,4 +1,4 @@
-//! Runs the "Try" sections of the pages on backups, as written. Only the ports differ.
+//! Runs the "Try" sections of the pages on backups, and the check of an adapter, as written. Only the ports differ.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,13 +8,15 @@ use super::page::{Page, root};
 use super::shell;
 use crate::support::free;
 
-fn run(name: &str, heading: &str) {
+fn script(name: &str, heading: &str) -> String {
     let mut page = Page::read(name);
     let section = page.text.split("\n## ").find(|text| text.starts_with(heading));
     page.text = section.unwrap().to_owned();
     let blocks = page.split().1.into_iter().filter(|block| block.info == "sh");
-    let script: Vec<_> = blocks.flat_map(|block| block.lines).map(checked).collect();
+    blocks.flat_map(|block| block.lines).map(checked).collect::<Vec<_>>().join("\n")
+}
 
+fn run(name: &str, heading: &str) {
     let home = tempfile::tempdir().unwrap();
     let ports = (7_100..7_110).chain([7_200, 7_300]);
     let addresses: BTreeMap<_, _> =
@@ -29,7 +31,7 @@ fn run(name: &str, heading: &str) {
     let endpoint = format!("http://{}", addresses["127.0.0.1:7100"]);
     shell::run(
         name,
-        &moved(script.join("\n")),
+        &moved(script(name, heading)),
         home.path(),
         &[("PAYCORE__CLIENT__ENDPOINT", &endpoint)],
     );
@@ -53,4 +55,14 @@ fn a_cluster_is_recovered_from_one_disk() {
 #[test]
 fn a_lost_top_up_is_recovered() {
     run("docs/backup.md", "Cards after a restore");
+}
+
+#[test]
+#[ignore = "needs curl and openssl; run by `make ignored`"]
+fn the_example_adapter_is_checked() {
+    let (home, address) = (tempfile::tempdir().unwrap(), free());
+    std::os::unix::fs::symlink(root().join("examples"), home.path().join("examples")).unwrap();
+    let port = address.rsplit(':').next().unwrap();
+    let script = script("docs/banks.md", "Check the adapter").replace("7390", port);
+    shell::run("docs/banks.md", &script, home.path(), &[]);
 }

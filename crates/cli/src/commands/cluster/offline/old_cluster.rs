@@ -28,22 +28,21 @@ pub(super) fn check_stopped(
         return Ok(());
     }
     let old_nodes = || old.nodes().map(|(_, node)| node).filter(|node| !node.is_retired);
-    // Once there is an id, the nodes that were restored with it may run.
     let is_first = request.birth.is_none();
     let new_addresses: BTreeSet<String> = topology.peers().into_values().collect();
     let addresses: BTreeSet<&String> =
         old_nodes().map(|node| &node.address).chain(&new_addresses).collect();
-    let is_old = |address: &String, status: &NodeStatus| {
+    // Before there is an id, no node of the new cluster can run. One with another disk has joined since the backup, or is of an
+    // earlier restore, unless its shard count shows an unrelated cluster.
+    let is_old = |status: &NodeStatus| {
         old_nodes().any(|node| *status.disk == node.disk)
-            || is_first && new_addresses.contains(address)
+            || is_first && status.shards == u32::from(topology.shards().count())
     };
     let admin = client(request.node, topology)?;
     let answers =
         block_on(async { Ok(join_all(addresses.iter().map(|it| admin.look(it))).await) })?;
     let running = addresses.into_iter().zip(answers).filter_map(|(address, answer)| match answer {
-        Ok(status) => {
-            is_old(address, &status).then(|| format!("node {} at {address}", status.node_id))
-        }
+        Ok(status) => is_old(&status).then(|| format!("node {} at {address}", status.node_id)),
         Err(why) => HANDSHAKE_FAULTS
             .iter()
             .any(|fault| why.contains(fault))
