@@ -74,7 +74,8 @@ impl Import {
         let runs = RunLog::new(history, run.keys.run_log()).since(Time(0)).await?;
         let batches: HashSet<String> = runs.into_iter().map(|it| it.content).collect();
         let is_alike = async |paid: &PastPayment| Ok(amounts.contains(&paid.minor));
-        let found = payments_of(history, &Vec::from_iter(payees), Side::Credit, period, is_alike);
+        let payees = Vec::from_iter(payees);
+        let found = payments_of(history, &payees, Side::Credit, period, is_alike);
         let mut received: HashMap<(AccountId, u64), Vec<PastPayment>> = HashMap::new();
         for ((payee, _, minor), paid) in found.await? {
             received.entry((payee, minor)).or_default().extend(paid);

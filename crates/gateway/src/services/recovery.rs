@@ -210,7 +210,7 @@ impl Page<'_> {
         let Self { api, grant, directory, deadline, .. } = *self;
         let submit = move |request: ledger::Request| async move {
             let is_action = matches!(request.command, Command::Act { .. });
-            let intent = Intent { request, made: None, payer: None };
+            let intent = Intent::from(request);
             let intent = if is_action { grant.attribute(intent) } else { intent };
             api.writer.ask(intent, deadline.into()).await.map(|(_, answer)| answer.outcome)
         };
