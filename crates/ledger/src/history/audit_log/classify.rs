@@ -144,11 +144,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         Name::Setting(tenant, setting) => {
             of_tenant(*tenant, format!("setting {} switched {switch}", setting.name()))
         }
-        Name::Asset(tenant, asset) => (
-            *tenant,
-            AuditAction::Treasury
-                .on(format!("assets/{}", asset.letters()), format!("created as {asset}")),
-        ),
+        Name::Asset(tenant, asset) => (*tenant, new_asset(*asset)),
         Name::OverdraftCap(tenant, currency) | Name::LendingCap(tenant, currency) => {
             let kind = if matches!(name, Name::LendingCap(..)) { "lending" } else { "overdraft" };
             let Record::Number(cap) = *record else { return None };
@@ -186,6 +182,10 @@ fn table(name: &str, from: Time, is_set: bool) -> Privileged {
     let change = if is_set { "published" } else { "withdrew" };
     let detail = format!("{change} the version effective at {} ms", from.0);
     AuditAction::Table.on(format!("tables/{name}"), detail)
+}
+
+fn new_asset(asset: Currency) -> Privileged {
+    AuditAction::Treasury.on(format!("assets/{}", asset.letters()), format!("created as {asset}"))
 }
 
 fn of_tenant(tenant: TenantId, detail: String) -> (TenantId, Privileged) {

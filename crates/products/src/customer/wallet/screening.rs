@@ -82,6 +82,7 @@ impl Outgoing {
 pub(in crate::customer) struct Stop {
     /// `None` for a leg of another shard's transaction.
     key: Option<Key>,
+    payee: Payee,
     amount: Amount,
     verdict: Verdict,
     until: Time,
@@ -120,9 +121,7 @@ impl Stopped {
         let mut body = Body::of(record);
         body.drop_stops(stop.until.minus_ms(STOP_MS));
         let count = body.stops.len();
-        body.stops.retain(|old| {
-            (old.key, old.amount, old.verdict) != (stop.key, stop.amount, stop.verdict)
-        });
+        body.stops.retain(|old| Stop { until: stop.until, answer: None, ..*old } != stop);
         let effects = if body.stops.len() == count { effects } else { Vec::new() };
         if body.stops.len() >= STOPS_MAX {
             body.stops.remove(0);
@@ -243,21 +242,33 @@ impl Body {
             Verdict::Allow | Verdict::Flag | Verdict::Deny => Rejection::RiskDenied,
         };
         let until = present.now.plus_ms(STOP_MS);
-        let stop = Stop { key, amount: outgoing.requested, verdict, until, answer: None };
+        let stop = Stop {
+            key,
+            payee: outgoing.payee,
+            amount: outgoing.requested,
+            verdict,
+            until,
+            answer: None,
+        };
         Err(Box::new(Stopped { why, stop, effects }))
     }
 
-    /// Lets a new authorization by password answer the challenges of its amounts. It then replaces the authorizations that were
+    /// Lets a new authorization by password answer the challenges of its payments. It then replaces the authorizations that were
     /// challenged, so that the customer's two confirmations pay once.
     pub(super) fn answer_challenges(&mut self, new: &[Authorized]) {
-        let mut answers = None;
+        let (account, mut answers) = (self.account, None);
+        let plain = |payee: Payee| payee.without_receivers().without_credit().on_shard_of(account);
         for stop in self
             .stops
             .iter_mut()
             .filter(|it| it.verdict == Verdict::Challenge && it.answer.is_none())
         {
-            let answer =
-                new.iter().find(|it| it.method == Method::Password && it.amount == stop.amount);
+            let payees = [Some(plain(stop.payee)), plain(stop.payee).spare()];
+            let answer = new.iter().find(|it| {
+                it.method == Method::Password
+                    && it.amount == stop.amount
+                    && payees.contains(&Some(plain(it.payee)))
+            });
             stop.answer = answer.map(|it| it.id);
             answers = answers.or(stop.answer);
         }

@@ -156,6 +156,14 @@ fn a_challenged_payment_keeps_its_key_and_pays_once_after_the_password() {
 }
 
 #[test]
+fn a_warning_about_one_payee_answers_for_no_other() {
+    let mut scene = screened(Layout::CrossShard, "rule all: challenge if amount_minor >= 1");
+    assert_eq!(scene.authorize_and_send(scene.payee.account, UNITS), CHALLENGED);
+    assert_eq!(scene.authorize_and_send(person(2), UNITS), CHALLENGED);
+    assert_eq!(scene.authorize_and_send(scene.payee.account, UNITS), Ok(()));
+}
+
+#[test]
 fn a_held_payment_pays_when_the_hour_has_passed_and_a_denied_one_never() {
     for (verdict, stopped, later) in [
         ("hold", Rejection::RiskHeld, Ok(())),
