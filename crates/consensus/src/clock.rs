@@ -11,7 +11,7 @@
 //! - A jump of the median by more than a minute (at startup: more than seven days from log time) is
 //!   not followed until an operator accepts it. A newly restored cluster follows a forward jump at
 //!   once.
-//! - More than seven days behind the median, the clock is *stale*: either it or most machines are wrong, so nothing may be dated by it.
+//! - While a forward jump would change the business day, the clock is *stale*: either it or most machines are wrong, so nothing may be dated by it.
 //! - A node that missed the acceptance follows once log time has jumped, because waiting then
 //!   protects nothing.
 //!
@@ -29,6 +29,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Instant;
 
 use ledger::Time;
+use ledger::days::Date;
 
 use self::test_clock::TestClock;
 
@@ -243,13 +244,15 @@ impl Clock {
             }
         };
         if let Verdict::Median { offset_ms, .. } = verdict {
-            self.is_stale = is_far_behind(shown, at(offset_ms, reading));
+            let machines = at(offset_ms, reading);
+            self.is_stale = machines.saturating_sub(shown) > JUMP_MS_MAX
+                && Date::at(Time(shown)) != Date::at(Time(machines));
         }
         self.shown = Some(Shown { time_ms: shown, uptime_ms: reading.uptime_ms });
         Time(shown)
     }
 
-    /// Whether the clock was more than seven days behind the machines' clocks when it was last read.
+    /// Whether the clock was a jump and a business day behind the machines' clocks when it was last read.
     #[must_use]
     pub const fn is_stale(&self) -> bool {
         self.is_stale

@@ -274,7 +274,7 @@ features! {
     LEVEL_5 {
         // The ledger.
 
-        /// A key that reads as a UUIDv7 from the future is refused.
+        /// A key that only looks like a UUIDv7, with a time far in the future, is refused.
         EarlyKeys,
         /// The ledger does not see that a key has paid for the same call from another source of funds.
         /// The retry of a denied send creates its envelope.

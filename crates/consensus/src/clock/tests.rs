@@ -190,13 +190,16 @@ fn the_clock_is_stale_from_a_late_start_until_the_jump_is_accepted() {
 }
 
 #[test]
-fn machines_that_were_suspended_for_over_a_week_have_a_stale_clock() {
+fn machines_that_were_suspended_until_another_business_day_have_a_stale_clock() {
     let (mut clock, now) = after_sleeping(0);
     clock.now(now);
-    for (days, is_stale) in [(6, false), (8, true), (-8, false), (0, false)] {
+    for (days, is_stale) in [(1, true), (8, true), (-8, false), (0, false)] {
         assert_eq!(clock.now(reading(1_000, days * DAY_MS as i64)).0, now.wall_ms);
         assert_eq!(clock.is_stale(), is_stale, "{days} days");
     }
+    let midnight = Date::at(Time(now.wall_ms + DAY_MS)).start();
+    clock.now(reading(1_000, (midnight.0 - now.wall_ms - 1) as i64));
+    assert!(!clock.is_stale(), "a jump within the day");
 }
 
 #[test]
