@@ -152,6 +152,15 @@ impl Annotation {
         card_numbers::mask_memo(text);
     }
 
+    /// The key of a value that may be a card's number, and that masking could corrupt.
+    #[must_use]
+    pub fn doubtful_card_key(&self) -> Option<&str> {
+        let mut pairs = self.metadata.iter();
+        pairs
+            .find(|(key, value)| card_numbers::is_in_doubt(key, value))
+            .map(|(key, _)| key.as_str())
+    }
+
     pub(crate) fn may_have_card_number(&self) -> bool {
         self.metadata.values().chain([&self.memo]).any(|it| card_numbers::has_enough_digits(it))
     }

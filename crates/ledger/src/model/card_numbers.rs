@@ -1,8 +1,8 @@
 //! Masks payment card numbers in a caller's text.
 //!
 //! One number in ten passes Luhn's check, so an id can look like a card's number. Text for people loses every such number with a
-//! network's prefix, unless it is called an order or the like. A program reads its metadata back, so there a number must be called
-//! a card or printed like one. The rule decides what is stored, so it never changes.
+//! network's prefix, unless it is called an order or the like. A program reads its metadata back, so there a number is masked only
+//! if it is called a card or printed like one, and gateways refuse the rest. The rule decides what is stored, so it never changes.
 
 use std::ops::RangeInclusive;
 
@@ -51,6 +51,9 @@ const OTHER_LABELS: [&str; 12] = [
     "编号",
 ];
 
+/// How else the key of an id ends.
+const ID_KEYS: [&str; 3] = ["id", "code", "trade"];
+
 /// What may follow a label.
 const FILLERS: [&str; 5] = ["", "no", "number", "id", "号"];
 
@@ -67,7 +70,7 @@ pub(super) fn mask_memo(memo: &mut String) {
 
 #[inline]
 pub(super) fn mask_value(key: &str, value: &mut String) {
-    if has_enough_digits(value) {
+    if has_enough_digits(value) && !is_own(key) {
         let key = letters(key);
         let mut kinds = LABELS.iter().filter_map(|label| key.strip_suffix(label));
         if key == "pan" || kinds.any(|kind| KINDS.contains(&kind)) {
@@ -78,6 +81,25 @@ pub(super) fn mask_value(key: &str, value: &mut String) {
             mask(value, is_called_a_card);
         }
     }
+}
+
+/// Whether a value would keep a number that may be a card's, although neither it nor its key calls that an id.
+pub(super) fn is_in_doubt(key: &str, value: &str) -> bool {
+    let names_an_id = || ends_with_label(key, &OTHER_LABELS) || ends_with_label(key, &ID_KEYS);
+    if !has_enough_digits(value) || is_own(key) || names_an_id() {
+        return false;
+    }
+    let mut stored = value.to_owned();
+    mask_value(key, &mut stored);
+    let mut as_memo = stored.clone();
+    mask_memo(&mut as_memo);
+    as_memo != stored
+}
+
+/// paycore's own programs read these back, and a payee's account number in China is a card's.
+fn is_own(key: &str) -> bool {
+    matches!(key, "batch" | "bank_booking" | "bank_payee" | "bank_payout")
+        || key.starts_with("wechatpay.")
 }
 
 fn is_called_a_card(before: &str, number: &[u8]) -> bool {
@@ -202,6 +224,9 @@ mod tests {
             mask_value(key, &mut value);
             assert_eq!(value == "************1111", is_masked, "{key}");
         }
+        let doubted = ["source", "account_no", "order_no", "sku_id", "note", "bank_payee"]
+            .map(|key| is_in_doubt(key, "4111111111111111"));
+        assert_eq!(doubted, [true, true, false, false, false, false]);
         let mut value = "paid by card 4111111111111111".to_owned();
         mask_value("how", &mut value);
         assert_eq!(value, "paid by card ************1111");

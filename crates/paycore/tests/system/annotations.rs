@@ -46,6 +46,7 @@ fn http_reads_them_strictly_and_both_sides_see_them() {
     for (fields, expected) in [
         (too_long.as_str(), "has 258 bytes"),
         (r#""metadata":{"a":1}"#, "/metadata/a"),
+        (r#""metadata":{"source":"6200000000000005"}"#, "valid card number"),
         (r#""metadata":{"a":"1","a":"2"}"#, "is repeated"),
         (r#""metadata":{"batch":"1"},"batch":"2""#, "cannot be combined"),
         (r#""memo":"=A1,\"x\"\n","metadata":{"a":"1","b":"2"}"#, r#""replayed":false"#),
@@ -179,7 +180,7 @@ fn payroll_and_import_lines_carry_a_batch_that_no_retry_depends_on() {
         post(&cluster.http, "/v1/transfers", "payroll may 1", &plain.to_string()).unwrap();
     assert!(answer.contains(r#""replayed":true"#), "{answer}");
 
-    let map = "namespace = 'n'\ncurrency = 'CNY'\npayment = { amount = 'amount' }\n\
+    let map = "namespace = 'n'\nhashes = 'unkeyed'\ncurrency = 'CNY'\npayment = { amount = 'amount' }\n\
                payer = { account = '{id}', existing = false, opening = '9' }\n\
                payee = { account = '{account}', existing = true }";
     write("map.toml", map);
