@@ -89,6 +89,11 @@ impl Builder {
         self.file(name, &"0123456789abcdef".repeat(4))
     }
 
+    /// Adds `[passwords]`, as every topology of `paycore init` has.
+    pub(crate) fn password_secret(self) -> Self {
+        self.secret("passwords.secret").config("[passwords]\nsecret = \"passwords.secret\"\n")
+    }
+
     /// Enables webhooks, and allows receivers on loopback.
     pub(crate) fn webhooks(self) -> Self {
         self.secret("callbacks.secret")

@@ -30,7 +30,7 @@ impl Cluster {
         static SHARED: Shared = Shared::new();
         static NEXT_TENANT: AtomicU32 = AtomicU32::new(1_000);
         let host = SHARED.get(|| {
-            let cluster = Self::builder().shards(2).start();
+            let cluster = Self::builder().shards(2).password_secret().start();
             cluster.introduced();
             cluster
         });

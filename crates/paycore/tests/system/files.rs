@@ -51,7 +51,7 @@ impl Workspace {
 
     /// The operator's tenant, in a cluster of its own.
     fn alone() -> Self {
-        let cluster = Cluster::builder().shards(2).start();
+        let cluster = Cluster::builder().shards(2).password_secret().start();
         cluster.introduced();
         Self::of(cluster)
     }

@@ -38,6 +38,7 @@ fn the_cli_goes_on_to_the_next_gateway() {
 #[ignore = "slow; run by `make full`"]
 fn an_import_whose_cluster_is_gone_says_so_and_how_long_it_will_wait() {
     const MAP: &str = r#"namespace = "gone"
+hashes = "unkeyed"
 currency = "CNY"
 payment = { amount = "amount" }
 payer = { account = "lin", existing = true }

@@ -145,7 +145,7 @@ fn an_import_replays_a_history_in_which_rows_spend_earlier_ones() {
     let cluster = start();
     let write =
         |name: &str, text: &str| std::fs::write(cluster.home.path().join(name), text).unwrap();
-    let map = "namespace = 'old'\ncurrency = 'CNY'\npayer = { account = '{from}', existing = true }\n\
+    let map = "namespace = 'old'\nhashes = 'unkeyed'\ncurrency = 'CNY'\npayer = { account = '{from}', existing = true }\n\
                payee = { account = '{to}', existing = true }\n[payment]\namount = 'amount'\n";
     write("plain.toml", map);
     write("unclear.toml", &format!("{map}value_date = 'date'"));

@@ -10,6 +10,7 @@ use crate::support::{Cluster, free, get, post};
 /// The type that parses a map is private, so `config_keys` cannot read it. This map has every key instead.
 const IMPORT_MAP: &str = r#"
 namespace = "import"
+hashes = "unkeyed"
 currency = "CNY"
 periods = 1
 exact_names = true

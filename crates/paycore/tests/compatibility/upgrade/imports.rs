@@ -13,9 +13,9 @@ payee = { account = "{to}" }
 amount = "amount"
 "#;
 
-/// Today's form of a map. The first release does not know the key that it adds.
+/// Today's form of a map. Earlier releases do not know the keys that it adds.
 fn opening_accounts(map: &str) -> String {
-    map.replace("{ account =", "{ existing = false, account =")
+    format!("hashes = 'unkeyed'\n{}", map.replace("{ account =", "{ existing = false, account ="))
 }
 
 /// The first is clean. A new import would refuse each of the others, or read it differently.

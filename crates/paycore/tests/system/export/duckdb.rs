@@ -27,7 +27,7 @@ fn run_recipe(cluster: &Cluster, address: &str) -> String {
 fn real_data_the_sums_of_the_berka_import_equal_its_balances() {
     let data = std::env::var("PAYCORE_TEST_DATA").unwrap();
     let periods = if sample::is_full() { 12 } else { 1 };
-    let cluster = Cluster::builder().nodes(1).shards(2).groups(1).start();
+    let cluster = Cluster::builder().nodes(1).shards(2).groups(1).password_secret().start();
     cluster.json(&format!(
         "import {data}/berka/fin_order.tsv --map {CRATE}/../../examples/berka.toml --periods {periods}"
     ));

@@ -6,8 +6,11 @@ use crate::support::Cluster;
 
 #[test]
 fn a_corrected_or_sorted_file_pays_no_row_twice() {
-    let cluster =
-        Cluster::builder().shards(2).config("[test_clock]\nstart = '2027-01-15'\n").start();
+    let cluster = Cluster::builder()
+        .shards(2)
+        .password_secret()
+        .config("[test_clock]\nstart = '2027-01-15'\n")
+        .start();
     cluster.introduced();
     let home = Workspace::of(cluster);
     home.write("first.csv", "from,to,amount\ntill,ann,5.00\ntill,bo,7.00\ntill,cy,2O\n");
