@@ -28,6 +28,7 @@ pub(crate) mod households;
 mod lending;
 mod lists;
 pub(crate) mod offers;
+mod older_copies;
 mod omissions;
 mod onboarding;
 mod owners;

@@ -68,6 +68,7 @@ impl Replica {
         if !self.has_erasures() {
             return Ok(hidden);
         }
+        let mut unlisted = Vec::new();
         for (object, value) in stored {
             let is_hidden = match *object {
                 _ if StoredAnnotation::names_parties(value) => false,
@@ -85,14 +86,16 @@ impl Replica {
                     orders.push(id);
                     !self.has_order(id)
                 }
-                Annotated::Transfer(id) if has_plain_text(value) => {
-                    transfers.push(id);
+                Annotated::Transfer(id) => {
+                    transfers.extend(has_plain_text(value).then_some(id));
+                    unlisted.push(*object);
                     false
                 }
-                Annotated::Order(_) | Annotated::Transfer(_) => false,
+                Annotated::Order(_) => false,
             };
             hidden.extend(is_hidden.then_some(*object));
         }
+        hidden.extend(self.erased_subjects(unlisted, std::convert::identity).await?.into_keys());
         hidden.extend(self.erased_orders(orders).await?.into_keys().map(Annotated::Order));
         hidden
             .extend(self.erased_transfers(&transfers).await?.into_iter().map(Annotated::Transfer));
@@ -118,17 +121,28 @@ impl Replica {
         if ids.is_empty() || !self.has_erasures() {
             return Ok(BTreeMap::new());
         }
-        let away = ids.extract_if(.., |id| !self.has_order(*id));
-        let away: Vec<_> = away.filter(|id| is_charge(*id)).collect();
-        let scans: Vec<_> = away.iter().copied().map(Ledger::subject_scan).collect();
-        let subjects = away.into_iter().zip(self.children(&scans).await?);
+        let away = ids.extract_if(.., |id| !self.has_order(*id)).filter(|id| is_charge(*id));
+        let mut erased = self.erased_subjects(away.collect(), Annotated::Order).await?;
         let orders = self.stored_orders(&ids).await?.into_iter().flatten();
+        self.with_ledger(|ledger| {
+            erased.extend(orders.filter_map(|it| Some((it.id, ledger.erased_person(&it)?))));
+        });
+        Ok(erased)
+    }
+
+    /// Those objects whose copy this shard has been told is about a wallet that is now erased.
+    async fn erased_subjects<T: Copy + Ord + Send>(
+        &self,
+        ids: Vec<T>,
+        object: fn(T) -> Annotated,
+    ) -> Result<BTreeMap<T, AccountId>, ReadError> {
+        let scans: Vec<_> = ids.iter().map(|id| Ledger::subject_scan(object(*id))).collect();
+        let found = self.children(&scans).await?;
+        let found = ids.into_iter().zip(found);
         Ok(self.with_ledger(|ledger| {
-            let away = subjects.filter_map(|(id, found)| {
-                Some((id, ledger.erased_subject(&found.first()?.value)?))
-            });
-            let own = orders.filter_map(|order| Some((order.id, ledger.erased_person(&order)?)));
-            own.chain(away).collect()
+            found
+                .filter_map(|(id, it)| Some((id, ledger.erased_subject(&it.first()?.value)?)))
+                .collect()
         }))
     }
 

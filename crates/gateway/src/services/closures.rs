@@ -47,7 +47,13 @@ impl Api {
         }
         self.writer.send(call.make(wallet.currency), caller.deadline).await?;
         let intent = if is_privileged { grant.attribute(call.act()) } else { call.act() };
-        respond(self.write_with_consent(&grant, intent, account, password, caller).await)
+        let deadline = caller.deadline;
+        let posted =
+            respond(self.write_with_consent(&grant, intent, account, password, caller).await)?;
+        if matches!(call.action, Action::Erase(_)) {
+            Box::pin(self.hide_older_copies(&grant, account, deadline)).await?;
+        }
+        Ok(posted)
     }
 
     /// Only an erasure creates the closure of a closed wallet. It must wait for unclaimed funds,

@@ -175,6 +175,9 @@ impl Command {
             Self::Attached(attached) => {
                 attached.command.level(products).max(attached.attachments.level())
             }
+            Self::Audit { entry, .. } if matches!(**entry, AuditEntry::Subject(..)) => {
+                Feature::ErasedPayers.level()
+            }
             Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => {
                 Feature::OperatorWrites.level()
             }

@@ -134,6 +134,9 @@ impl Ledger {
             AuditEntry::Action(what, by) => self.record(&AuditRecord { tenant, what, by }),
             AuditEntry::Archived(range) => self.keep_range(&range, fetched)?,
             AuditEntry::Entropy(entropy) => self.add_entropy(entropy)?,
+            AuditEntry::Subject(wallet, objects) => {
+                self.name_subject_everywhere(wallet, objects)?
+            }
             AuditEntry::Seal(seal) => self.keep_seal(&seal)?,
             AuditEntry::Progress { number, state } => self.keep_progress(number, state)?,
             AuditEntry::OperatorWrite(_) if !self.has(Feature::OperatorWrites) => {

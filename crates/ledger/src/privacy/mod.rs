@@ -33,11 +33,12 @@ use crate::ledger::Ledger;
 use crate::model::id::{AccountId, OrderId};
 use crate::orders::product::Present;
 use crate::protocol::child::{Family, Parent};
-use crate::protocol::message::Message;
 use crate::protocol::message::privacy::Person;
+use crate::protocol::message::{Annotated, Message};
 use crate::protocol::rejection::Rejection;
 
-/// A charge's text is written before its payer is known. So a shard with a copy of it learns the payer in a record of this family.
+/// A charge's text is written before its payer is known, and older texts name no parties. A shard with a copy of one learns whom it
+/// is about in a record of this family.
 const SUBJECTS: Family = Family(37);
 
 impl Ledger {
@@ -105,15 +106,31 @@ impl Ledger {
     /// Runs [`crate::Effect::NameSubject`].
     pub(crate) fn name_subject(&mut self, order: OrderId, wallet: AccountId, reader: AccountId) {
         if self.has(Feature::ErasedPayers) && !self.is_here(&reader) {
-            let message = Message::Privacy(Box::new(PrivacyMessage::Subject(order, wallet)));
-            self.channels.send(self.shard_of(&reader), message);
+            let message = PrivacyMessage::Subject(wallet, vec![Annotated::Order(order)]);
+            self.channels.send(self.shard_of(&reader), Message::Privacy(Box::new(message)));
         }
     }
 
-    /// The scan that finds the subject of another shard's order.
+    /// Runs [`crate::AuditEntry::Subject`], in the meta group.
+    pub(crate) fn name_subject_everywhere(
+        &mut self,
+        wallet: AccountId,
+        objects: Vec<Annotated>,
+    ) -> Result<(), Rejection> {
+        if !(self.has(Feature::ErasedPayers) && self.is_meta()) {
+            return Err(Rejection::InvalidCommand);
+        }
+        let message = Message::Privacy(Box::new(PrivacyMessage::Subject(wallet, objects)));
+        for shard in 0..self.books.shards.count() {
+            self.channels.send(shard, message.clone());
+        }
+        Ok(())
+    }
+
+    /// The scan that finds the subject of an annotation's copy.
     #[must_use]
-    pub fn subject_scan(order: OrderId) -> ChildScan {
-        ChildScan::newest(Parent { family: SUBJECTS, owner: order.to_u128() })
+    pub fn subject_scan(object: Annotated) -> ChildScan {
+        ChildScan::newest(Parent { family: SUBJECTS, ..object.parent() })
     }
 
     /// The wallet in a child of [`Self::subject_scan`], if it is erased.
@@ -136,8 +153,13 @@ impl Ledger {
                 self.store_annotation(*object, value);
             }
             PrivacyMessage::Erased(wallet) => self.erase(*wallet),
-            PrivacyMessage::Subject(order, wallet) => {
-                self.add_child(Self::subject_scan(*order).parent, &wallet.to_u128().to_be_bytes());
+            PrivacyMessage::Subject(wallet, objects) => {
+                for object in objects {
+                    self.add_child(
+                        Self::subject_scan(*object).parent,
+                        &wallet.to_u128().to_be_bytes(),
+                    );
+                }
             }
         }
     }

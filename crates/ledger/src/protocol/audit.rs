@@ -9,6 +9,7 @@ use crate::model::key::Key;
 use crate::protocol::archive::ArchivedRange;
 use crate::protocol::batch::{Command, Request};
 use crate::protocol::child::{Family, Parent};
+use crate::protocol::message::Annotated;
 use crate::protocol::message::privacy::Secret;
 
 pub(crate) const AUDIT_RECORDS: Family = Family(65);
@@ -144,6 +145,8 @@ pub enum AuditEntry {
     Archived(ArchivedRange),
     /// A leader's random bytes, from which wallets' keys are derived. Needs feature level 4.
     Entropy(Secret),
+    /// An erased wallet, and annotations about it whose copies name no parties. Needs feature level 6.
+    Subject(AccountId, Vec<Annotated>),
 }
 
 impl AuditEntry {

@@ -350,9 +350,10 @@ impl Command {
             | Self::Deliver { .. }
             | Self::Report { .. }
             | Self::Backfill { .. } => true,
-            Self::Audit { entry, .. } => {
-                !matches!(**entry, AuditEntry::Action(..) | AuditEntry::OperatorWrite(_))
-            }
+            Self::Audit { entry, .. } => !matches!(
+                **entry,
+                AuditEntry::Action(..) | AuditEntry::OperatorWrite(_) | AuditEntry::Subject(..)
+            ),
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }

@@ -110,7 +110,7 @@ generate::rejections! {
         TooManyHolds,
         #[code("TRANSFER_NOT_FOUND", 16, NOT_FOUND)]
         #[error("no such transfer for this tenant or account")]
-        #[action("Check the transfer id and the tenant. If the request names an account, the transfer must have credited it.")]
+        #[action("Check the transfer id and the tenant. If the request names an account, the transfer must have credited it. A reversal that names none has not used its key.")]
         TransferNotFound,
         #[code("ALREADY_REVERSED", 17, PRECONDITION)]
         #[error("the transfer was reversed before")]

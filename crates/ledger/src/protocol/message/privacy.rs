@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 
 use bincode::{Decode, Encode};
 
-use crate::model::id::{AccountId, OrderId};
+use crate::model::id::AccountId;
 use crate::protocol::message::Annotated;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
@@ -15,8 +15,8 @@ pub enum PrivacyMessage {
     /// An encrypted annotation, as it is stored.
     Annotation(TextKey, Annotated, Vec<u8>),
     Erased(AccountId),
-    /// The wallet that an order's annotation has turned out to be about.
-    Subject(OrderId, AccountId),
+    /// A wallet, and annotations that are about it although their copies do not say so.
+    Subject(AccountId, Vec<Annotated>),
 }
 
 /// The key under which one shard encrypts one wallet's text.
