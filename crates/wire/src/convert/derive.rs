@@ -110,7 +110,7 @@ pub fn correction_ids(repayment: OrderId, side: Bank) -> [OrderId; 2] {
 
 /// The order that refuses repeats of one side of a lost payment without a note. It is in the payment's slot.
 #[must_use]
-pub fn doubt_id(repayment: OrderId, side: Bank) -> OrderId {
+pub(super) fn doubt_id(repayment: OrderId, side: Bank) -> OrderId {
     let scope =
         [&repayment.to_u128().to_be_bytes()[..], &[u8::from(side == Bank::Payers)]].concat();
     let hash = hash(b"paycore/dout", TenantId(0), &scope);
