@@ -128,16 +128,17 @@ impl Writer {
         let is_bulk = requests.len() > GATHERED_MAX;
         let form = if has_only_claims { Form::Judged } else { Form::Batch };
         // The requests are still unread, so any of them may name a moved alias.
-        if transactions.is_none()
+        let is_plain = transactions.is_none()
             && caller.moved_aliases.is_none()
-            && !self.needs_preparing(&caller, form)
-            && (has_only_claims || !self.reads.directory_copy().has_fraud_reports())
-        {
+            && !self.needs_preparing(&caller, form);
+        if is_plain && (has_only_claims || !self.reads.directory_copy().has_fraud_reports()) {
             return self.router.submit(caller, requests.map(|it| self.with_tags(it)), way, is_bulk);
         }
         let mut requests: Vec<_> = requests.collect();
-        // Boxed, so that plain frames do not carry its state.
-        Box::pin(self.prepare(&mut requests, transactions, &caller, Form::Batch)).await;
+        if !is_plain || requests.iter().flatten().any(|it| self.may_pay_reported(it)) {
+            // Boxed, so that plain frames do not carry its state.
+            Box::pin(self.prepare(&mut requests, transactions, &caller, Form::Batch)).await;
+        }
         self.router.submit(caller, requests.into_iter().map(|it| self.with_tags(it)), way, is_bulk);
     }
 

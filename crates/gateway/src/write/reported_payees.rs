@@ -6,7 +6,7 @@ use futures::{StreamExt, stream};
 use ledger::directory::Reporter;
 use ledger::{AccountId, AccountKind, Command, OrderId, TenantId};
 use products::envelope::{self, Division};
-use products::{merchant, offer};
+use products::{merchant, offer, service_order};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::Intent;
@@ -34,6 +34,8 @@ impl Reads {
         Ok(order.and_then(|order| {
             if id.product() == Some(AccountKind::Charge.into()) {
                 Some(merchant::Body::of(&order).terms.merchant)
+            } else if let Some(order) = service_order::Body::read(&order) {
+                Some(order.terms.merchant)
             } else if id.product() == Some(AccountKind::Offer.into()) {
                 Some(offer::Body::of(&order).terms.receiver)
             } else if id.product() == Some(AccountKind::Envelope.into())
@@ -75,7 +77,7 @@ impl Writer {
         may_hide_payee(&request.command) && {
             let directory = self.reads.directory_copy();
             let reports = directory.fraud_reports(request.tenant, Reporter::Tenant);
-            reports.is_some_and(|it| it.live(directory.told()).next().is_some())
+            reports.is_some_and(|it| !it.is_empty())
         }
     }
 

@@ -266,6 +266,7 @@ impl Ledger {
         if self.next_heartbeat().is_some_and(|due| due <= self.now) && self.now > Time(0) {
             self.note_creation();
             self.end_envelope_move();
+            self.delete_expired_reports();
             Arc::make_mut(&mut self.directory).record_heartbeat(self.now);
             self.broadcast(&Message::Told(self.now));
         }

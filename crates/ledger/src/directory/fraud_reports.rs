@@ -1,7 +1,7 @@
 //! Each tenant's lists of reported payments. Every shard has the tenant's own, so a payment finds its payee there without a message.
 //!
 //! A list is a row of numbered places, each a record of the directory. A new report takes the place of one that has expired or was
-//! withdrawn, so a list leaves no tombstones behind, and needs no timer.
+//! withdrawn, so tombstones do not pile up.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +15,12 @@ use crate::protocol::risk::{FraudReport, Reporter};
 /// The places of one list: about 2 MB on each shard.
 pub const REPORTS_MAX: usize = 5_000;
 
-/// The places of all lists together.
+/// The places of all lists together. Beyond that a list gets only its first ones, so that no tenant is left without.
 pub(super) const ALL_REPORTS_MAX: usize = 50_000;
+pub(super) const FIRST_PLACES: u16 = 200;
+
+/// The expired reports that one heartbeat deletes.
+const DELETED_MAX: usize = 256;
 
 /// The most reports against one payee. Each payment to it reads them all.
 const PAYEE_REPORTS_MAX: usize = 64;
@@ -47,6 +51,12 @@ impl FraudReports {
         places
             .filter_map(|(.., place)| self.places.get(usize::from(*place))?.as_ref())
             .filter(move |report| report.is_live(now))
+    }
+
+    /// Whether it has no report. An expired one stays until a heartbeat deletes it.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.by_payee.is_empty()
     }
 
     /// Adds a tenant's report as the meta group would.
@@ -101,11 +111,11 @@ impl Directory {
         self.reports.get(&(tenant, by))
     }
 
-    /// Whether any tenant has ever reported a payment.
+    /// Whether any tenant has a report.
     #[inline]
     #[must_use]
     pub fn has_fraud_reports(&self) -> bool {
-        self.reports.keys().any(|(_, by)| *by == Reporter::Tenant)
+        self.reports.iter().any(|((_, by), list)| *by == Reporter::Tenant && !list.is_empty())
     }
 }
 
@@ -140,6 +150,18 @@ impl Ledger {
             });
         }
         Ok(())
+    }
+
+    pub(super) fn delete_expired_reports(&mut self) {
+        let mut expired = Vec::new();
+        for (&(tenant, by), list) in &self.directory.reports {
+            let places = (0..=u16::MAX).zip(&list.places);
+            let places = places.filter(|(_, it)| it.is_some_and(|it| !it.is_live(self.now)));
+            expired.extend(places.map(|(place, _)| Name::FraudReport(tenant, by, place)));
+        }
+        for name in expired.iter().take(DELETED_MAX) {
+            self.write_record(name, &Record::Gone);
+        }
     }
 
     pub(super) fn withdraw_fraud_reports(

@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use bincode::{Decode, Encode};
 
-use super::fraud_reports::{ALL_REPORTS_MAX, FraudReports};
+use super::fraud_reports::{ALL_REPORTS_MAX, FIRST_PLACES, FraudReports};
 use super::rule_files::Compiled;
 use super::{CardGate, LEVEL_FIRST, NodeRecord, Placement};
 use crate::feature::Feature;
@@ -244,8 +244,8 @@ impl Directory {
         if self.records.contains_key(name) {
             return true;
         }
-        if matches!(name, Name::FraudReport(..)) {
-            return self.report_count() < ALL_REPORTS_MAX;
+        if let Name::FraudReport(.., place) = name {
+            return *place < FIRST_PLACES || self.report_count() < ALL_REPORTS_MAX;
         }
         let is_alias_room = |tenant: &TenantId| {
             let own = self.aliases.get(tenant).copied().unwrap_or(0);

@@ -159,7 +159,10 @@ impl Closure<'_> {
         let record = present.open_order(record_id(order.tenant, wallet.id));
         let record = record.ok_or(Rejection::CardNotFound)?;
         let mut customer = customer::Body::of(record);
-        let (terms, events) = customer.approve_payout(payout, record, present)?;
+        let (terms, events) = match customer.approve_payout(payout, record, present)? {
+            Ok(approved) => approved,
+            Err(stopped) => return Ok(stopped.into_step(order, record)),
+        };
         let step = self.start_payout(terms, Draw { payer, amount: payout.amount });
         Ok(step.with(Effect::Rewrite(record.id, encode(&customer))).with_all(events))
     }

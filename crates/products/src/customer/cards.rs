@@ -104,7 +104,14 @@ pub(super) fn ask(
         }
         CardAction::SetPlan(plan) => {
             body.set_plan(&plan, order, present)?;
-            plan.card
+            let total =
+                plan.entries.iter().map(|(_, amount)| amount.minor()).fold(0, u64::saturating_add);
+            return Ok(body.schedule_step(
+                plan.card,
+                total.min(ledger::AMOUNT_MAX),
+                order,
+                present,
+            ));
         }
         CardAction::CancelPlan(card) => {
             body.card(card).ok_or(Rejection::CardNotFound)?;

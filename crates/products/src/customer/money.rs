@@ -4,9 +4,10 @@ use ledger::{AccountKind, Draw, Effect, Feature, Limit, Making, Order, Present, 
 
 use super::action::Wanted;
 use super::body::{Body, Card};
+use super::cards::CardFunding;
 use super::counters::{Cap, Count, Origin};
 use super::owner::Others;
-use super::wallet::{Consent, Outgoing};
+use super::wallet::{Consent, Outgoing, Stopped};
 use crate::event::repayment::Kind;
 use crate::message::consent::Payee;
 use crate::model::calendar::BusinessDate;
@@ -46,13 +47,13 @@ impl FeeQuote {
 }
 
 impl Body {
-    /// Authorizes and counts the withdrawal of a closing wallet's money. Returns its terms and its events.
+    /// Authorizes and counts the withdrawal of a closing wallet's money. Returns its terms and its events, unless a risk rule stops it.
     pub(crate) fn approve_payout(
         &mut self,
         CardPayout { card, amount, currency }: CardPayout,
         record: &Order,
         present: Present<'_>,
-    ) -> Result<(repayment::Terms, Vec<Effect>), Rejection> {
+    ) -> Result<Result<(repayment::Terms, Vec<Effect>), Box<Stopped>>, Rejection> {
         payers_card(self, card)?;
         let consent = self.authorize(
             Payee::Card(card),
@@ -65,10 +66,14 @@ impl Body {
         let making =
             moves_within(self, wanted, consent.limit, Origin::requested(None), record, present)?;
         let terms = ledger::codec::get_hot(&making.terms).map_err(|_| Rejection::InvalidCommand)?;
-        let outgoing =
-            Outgoing { kind: risk::Kind::Return, ..self.outgoing(wanted, record, present) };
-        let flag = self.screen(&outgoing, &consent, record, present).map_err(|it| it.why())?;
-        Ok((terms, consent.event.map(Effect::Report).into_iter().chain(flag).collect()))
+        let outgoing = self.outgoing(wanted, record, present);
+        // A closed wallet's money is owed to its owner.
+        let is_claim = present.account(self.account).is_some_and(|it| it.closed);
+        let kind = if is_claim { risk::Kind::Return } else { outgoing.kind };
+        let flag = self.screen(&Outgoing { kind, ..outgoing }, &consent, record, present);
+        Ok(flag.map(|flag| {
+            (terms, consent.event.map(Effect::Report).into_iter().chain(flag).collect())
+        }))
     }
 
     /// Money to or from a card, as the risk rules see it.
@@ -88,7 +93,7 @@ impl Body {
             (Payee::TopUp(card), risk::Kind::TopUp)
         } else if self.card(card).is_some_and(|it| it.is_others) {
             (Payee::Card(card), risk::Kind::OthersCard)
-        } else if kind == Kind::Repayment {
+        } else if kind == Kind::Repayment && self.card_funding(card) != Some(CardFunding::Debit) {
             (Payee::Card(card), risk::Kind::Debt)
         } else {
             (Payee::Card(card), risk::Kind::Withdrawal)

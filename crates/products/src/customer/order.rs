@@ -23,6 +23,7 @@ use crate::model::card::CardId;
 use crate::model::closure::holds_money;
 use crate::model::restore::held_until;
 use crate::repayment::{Ended, Lost};
+use crate::tables::Cards;
 use crate::tables::tariff::DAY_MAX;
 
 impl Body {
@@ -230,7 +231,7 @@ fn ask(
         }
         Action::Limit(day_max) => body.day_max = day_max,
         Action::Autopay(card, schedule) => {
-            reschedule(&mut body, card, schedule, order.id, present)?;
+            return set_autopay(body, card, schedule, order, present);
         }
         Action::Move(wanted) => return moved(body, wanted, None, order, present),
         Action::Repay(wanted, portion) => {
@@ -322,7 +323,7 @@ const fn changed(action: &Action) -> Option<EventKind> {
     match *action {
         Action::Bind(Card { id: card, .. }) => Some(EventKind::CardBound { card }),
         Action::Unbind(card) => Some(EventKind::CardUnbound { card }),
-        Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
+        Action::Label { card, .. } | Action::Remind(card, _) => {
             Some(EventKind::CardChanged { card })
         }
         Action::Trust(_)
@@ -330,7 +331,8 @@ const fn changed(action: &Action) -> Option<EventKind> {
         | Action::Identify(_)
         | Action::IdentifyAs(..)
         | Action::Attest(..) => Some(EventKind::CustomerChanged),
-        Action::Move(_)
+        Action::Autopay(..)
+        | Action::Move(_)
         | Action::Repay(..)
         | Action::Owes(..)
         | Action::Password { .. }
@@ -343,6 +345,24 @@ const fn changed(action: &Action) -> Option<EventKind> {
         | Action::Access(_)
         | Action::Pay(_) => None,
     }
+}
+
+fn set_autopay(
+    mut body: Body,
+    card: CardId,
+    schedule: Option<Schedule>,
+    order: &Order,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    reschedule(&mut body, card, schedule, order.id, present)?;
+    let most = match schedule.map(|it| it.part) {
+        Some(Part::Fixed(amount)) => amount.minor(),
+        Some(Part::Full | Part::Minimum) => {
+            Cards::at(present.directory, order.currency, present.now).order_max(true)
+        }
+        Some(Part::Nothing) | None => 0,
+    };
+    Ok(body.schedule_step(card, most, order, present))
 }
 
 fn reschedule(

@@ -140,12 +140,8 @@ pub(super) fn pay(
     if let Grounds::ServiceOrder(ticket) = grounds {
         counted.origin = Origin::service_order(ticket);
     }
-    let flag = match body.screen(
-        &outgoing(payment, grounds, customer, present),
-        &consent,
-        customer,
-        present,
-    ) {
+    let outgoing = outgoing(body, payment, grounds, customer, present);
+    let flag = match body.screen(&outgoing, &consent, customer, present) {
         Ok(flag) => flag,
         Err(stopped) => return Ok(stopped.into_step(customer, customer)),
     };
@@ -167,6 +163,7 @@ pub(super) fn pay(
 }
 
 fn outgoing(
+    body: &Body,
     payment: Payment,
     grounds: Grounds,
     customer: &Order,
@@ -175,7 +172,12 @@ fn outgoing(
     let Payment { payee, amount, from, .. } = payment;
     let is_debt = matches!(grounds, Grounds::ServiceOrder(_));
     let kind = if is_debt { risk::Kind::Debt } else { risk::Kind::of_payee(payee) };
-    let paid = |source| Outgoing::new(Payee::of(payee), amount, kind, source, present.transfer());
+    let link = if let Grounds::Mandate(link) = grounds { body.bill_link(link).ok() } else { None };
+    let merchant = link.map(|it| it.biller);
+    let paid = |source| Outgoing {
+        merchant,
+        ..Outgoing::new(Payee::of(payee), amount, kind, source, present.transfer())
+    };
     from.map_or_else(
         || paid(risk::Source::Balance),
         |_| paid(risk::Source::Card).through_bank(customer, present),

@@ -30,6 +30,8 @@ pub struct Profile {
     pub(super) payments: u32,
     usual: Mean,
     recent: Mean,
+    /// The amount that has trained them last, while that can be undone. Otherwise 0.
+    last_minor: u64,
     /// When the password was last set, in seconds. 0 if that is not known.
     pub(super) password_set: u32,
     /// The same for the latest card that was bound.
@@ -41,28 +43,24 @@ impl Profile {
     /// Counts a payment in the hour and the day, and lets it train the habit.
     pub fn observe(&mut self, minor: u64, now: Time) {
         self.observe_hold(minor, now);
-        self.payments = self.payments.saturating_add(1);
+        (self.payments, self.last_minor) = (self.payments.saturating_add(1), minor);
         self.usual = self.usual.with(minor, self.payments.min(USUAL_PAYMENTS));
         self.recent = self.recent.with(minor, self.payments.min(RECENT_PAYMENTS));
     }
 
-    /// A hold may never be posted, so it does not train the habit.
+    /// Only counts it. A hold may never be posted, and a debt or a return says nothing of how the customer spends.
     pub fn observe_hold(&mut self, minor: u64, now: Time) {
         self.day.add(minor, seconds(now));
     }
 
-    /// Takes back a payment that a bank or another shard has refused. That is exact unless another has come between.
+    /// Takes back a payment that a bank or another shard has refused. A mean cannot give back an earlier amount than its last.
     pub fn retract(&mut self, minor: u64) {
-        if self.payments == 0 {
-            return;
-        }
         self.day.take_back(minor);
-        let usual = self.usual.without(minor, self.payments.min(USUAL_PAYMENTS));
-        let recent = self.recent.without(minor, self.payments.min(RECENT_PAYMENTS));
-        // A mean that cannot give the amount back is learnt again.
-        self.payments = usual.map_or(0, |_| self.payments.saturating_sub(1));
-        (self.usual, self.recent) =
-            (usual.unwrap_or_default(), recent.or(usual).unwrap_or_default());
+        if self.last_minor == minor {
+            self.usual = self.usual.without(minor, self.payments.min(USUAL_PAYMENTS));
+            self.recent = self.recent.without(minor, self.payments.min(RECENT_PAYMENTS));
+            (self.payments, self.last_minor) = (self.payments.saturating_sub(1), 0);
+        }
     }
 
     pub(crate) fn note_password(&mut self, now: Time) {
@@ -117,9 +115,9 @@ impl Mean {
     }
 
     /// The inverse of [`Self::with`].
-    fn without(self, minor: u64, count: u32) -> Option<Self> {
-        let others = self.0.saturating_mul(count.into()).checked_sub(minor << FRACTION_BITS)?;
-        others.checked_div(count.saturating_sub(1).into()).map(Self)
+    fn without(self, minor: u64, count: u32) -> Self {
+        let others = self.0.saturating_mul(count.into()).saturating_sub(minor << FRACTION_BITS);
+        Self(others.checked_div(count.saturating_sub(1).into()).unwrap_or(0))
     }
 }
 
@@ -194,8 +192,11 @@ impl Day {
         self.remove(place);
     }
 
+    /// Takes exactly this amount and one payment out of the newest group that can have it.
     fn take_back(&mut self, minor: u64) {
-        let Some(place) = self.groups().iter().rposition(|it| it.minor >= minor) else { return };
+        let can_have =
+            |it: &Group| if it.count == 1 { it.minor == minor } else { it.minor > minor };
+        let Some(place) = self.groups().iter().rposition(can_have) else { return };
         match self.groups.get_mut(place) {
             Some(group) if group.count > 1 => {
                 (group.count, group.minor) =

@@ -153,6 +153,16 @@ fn a_mistake_is_refused_with_its_line() {
 }
 
 #[test]
+fn a_refused_cent_takes_no_other_payment_along() {
+    let mut profile = Profile::default();
+    profile.observe(1, start());
+    profile.observe(500_000, start().plus_ms(2_000));
+    profile.retract(1);
+    let features = Features::of(&payment(1, start().plus_ms(3_000)), &profile);
+    assert_eq!([Feature::SpentDay, Feature::PaymentsDay].map(|it| features[it]), [500_001, 2]);
+}
+
+#[test]
 fn a_full_list_gives_up_its_oldest_report() {
     let mut reports = FraudReports::default();
     let payee = |number: u64| AccountId::from_u128(number.into());

@@ -1,4 +1,4 @@
-//! Whether a card is a credit card or a debit card. No rule depends on it.
+//! Whether a card is a credit card or a debit card.
 
 use bincode::{Decode, Encode};
 use ledger::Time;

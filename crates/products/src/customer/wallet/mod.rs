@@ -28,7 +28,8 @@ pub use device_keys::{CREDENTIAL_ID_BYTES_MAX, DEVICE_KEYS_MAX, Device, DeviceKe
 pub use limits::Allowance;
 pub(super) use methods::Methods;
 pub use scheduled::Scheduled;
-pub(super) use screening::{Outgoing, Stop, Stopped};
+pub(crate) use screening::Stopped;
+pub(super) use screening::{Outgoing, Stop};
 pub(super) use state::{Consent, Wallet};
 
 pub use crate::event::wallet::WalletEvent;

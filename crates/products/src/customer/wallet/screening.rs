@@ -20,6 +20,7 @@ use crate::customer::body::{Body, encode};
 use crate::event::EventKind;
 use crate::event::risk::Judged;
 use crate::message::consent::{AuthorizationId, Method, Payee};
+use crate::model::card::CardId;
 use crate::risk::{
     self, Features, Finding, Kind, PayeeReports, Payment, Reason, Rules, Source, Verdict,
 };
@@ -28,8 +29,8 @@ use crate::tables::in_cny;
 /// The stops that a record remembers. A retry of an older one is reported again.
 const STOPS_MAX: usize = 16;
 
-/// How long a stop is remembered after the payment's last attempt, and so how long a challenge can be answered: 15 minutes.
-const STOP_MS: u64 = 15 * 60 * 1_000;
+/// How long a stop is remembered after the payment's last attempt, and so how long a challenge can be answered: a day.
+const STOP_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// A payment to screen.
 #[derive(Clone, Copy, Debug)]
@@ -42,7 +43,18 @@ pub(in crate::customer) struct Outgoing {
     pub(in crate::customer) source: Source,
     /// Its name, once it has paid.
     pub(in crate::customer) about: Judged,
-    pub(in crate::customer) is_hold: bool,
+    pub(in crate::customer) counts: Counts,
+    /// The account behind an order, if the record knows it.
+    pub(in crate::customer) merchant: Option<AccountId>,
+}
+
+/// What a payment adds to the wallet's profile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::customer) enum Counts {
+    /// It counts in the hour and the day, and trains the habit.
+    Fully,
+    InWindows,
+    Nowhere,
 }
 
 impl Outgoing {
@@ -60,7 +72,16 @@ impl Outgoing {
             kind,
             source,
             about: Judged::Transfer(transfer),
-            is_hold: false,
+            counts: match kind {
+                Kind::TopUp => Counts::Nowhere,
+                Kind::Debt | Kind::Return => Counts::InWindows,
+                Kind::Transfer
+                | Kind::Envelope
+                | Kind::Purchase
+                | Kind::Withdrawal
+                | Kind::OthersCard => Counts::Fully,
+            },
+            merchant: None,
         }
     }
 
@@ -73,7 +94,7 @@ impl Outgoing {
     /// The same payment as a hold. A held transaction keeps its own name.
     pub(super) const fn held(self, hold: HoldId, transfer: Option<TransferId>) -> Self {
         let about = if transfer.is_some() { self.about } else { Judged::Hold(hold) };
-        Self { about, is_hold: true, ..self }
+        Self { about, counts: Counts::InWindows, ..self }
     }
 }
 
@@ -88,6 +109,17 @@ pub(in crate::customer) struct Stop {
     until: Time,
     /// The authorization that has answered its challenge.
     answer: Option<AuthorizationId>,
+    /// Whether the payment has passed since.
+    has_passed: bool,
+}
+
+impl Stop {
+    /// Whether it is about this payment, whatever pays it and under whichever of its ids.
+    fn is_about(&self, payee: Payee, amount: Amount, wallet: AccountId) -> bool {
+        let plain = |payee: Payee| payee.without_receivers().without_credit().on_shard_of(wallet);
+        self.amount == amount
+            && [Some(plain(self.payee)), plain(self.payee).spare()].contains(&Some(plain(payee)))
+    }
 }
 
 /// A stop, before the record has noted it.
@@ -104,8 +136,8 @@ impl Stopped {
         self.why
     }
 
-    /// The step of `order`, which is the record or a credit line, in place of the payment.
-    pub(in crate::customer) fn into_step(self, order: &Order, record: &Order) -> Step {
+    /// The step of `order`, which is the record, a credit line or a closure, in place of the payment.
+    pub(crate) fn into_step(self, order: &Order, record: &Order) -> Step {
         let reject = Effect::Reject(self.why);
         let noted = self.note(record);
         if order.id == record.id {
@@ -121,7 +153,9 @@ impl Stopped {
         let mut body = Body::of(record);
         body.drop_stops(stop.until.minus_ms(STOP_MS));
         let count = body.stops.len();
-        body.stops.retain(|old| Stop { until: stop.until, answer: None, ..*old } != stop);
+        body.stops.retain(|old| {
+            Stop { until: stop.until, answer: None, has_passed: false, ..*old } != stop
+        });
         let effects = if body.stops.len() == count { effects } else { Vec::new() };
         if body.stops.len() >= STOPS_MAX {
             body.stops.remove(0);
@@ -161,7 +195,7 @@ impl Body {
             method: consent.method,
             wallet_opened: Some(wallet.opened_at),
             device_enrolled: consent.device_enrolled,
-            payee: reports_against(outgoing.payee, record, present),
+            payee: reports_against(outgoing, record, present),
         };
         let features = Features::of(&payment, &self.profile);
         let score = Rules::of(directory, record.tenant).score(&features);
@@ -180,10 +214,13 @@ impl Body {
         {
             return Ok(effects);
         }
-        if outgoing.is_hold {
-            self.profile.observe_hold(minor, now);
-        } else if outgoing.kind != Kind::TopUp {
-            self.profile.observe(minor, now);
+        for stop in &mut self.stops {
+            stop.has_passed |= stop.is_about(outgoing.payee, outgoing.requested, self.account);
+        }
+        match outgoing.counts {
+            Counts::Fully => self.profile.observe(minor, now),
+            Counts::InWindows => self.profile.observe_hold(minor, now),
+            Counts::Nowhere => {}
         }
         Ok(effects)
     }
@@ -249,6 +286,7 @@ impl Body {
             verdict,
             until,
             answer: None,
+            has_passed: false,
         };
         Err(Box::new(Stopped { why, stop, effects }))
     }
@@ -256,21 +294,15 @@ impl Body {
     /// Lets a new authorization by password answer the challenges of its payments. It then replaces the authorizations that were
     /// challenged, so that the customer's two confirmations pay once.
     pub(super) fn answer_challenges(&mut self, new: &[Authorized]) {
-        let (account, mut answers) = (self.account, None);
-        let plain = |payee: Payee| payee.without_receivers().without_credit().on_shard_of(account);
-        for stop in self
-            .stops
-            .iter_mut()
-            .filter(|it| it.verdict == Verdict::Challenge && it.answer.is_none())
+        let mut answers = None;
+        for stop in
+            self.stops.iter_mut().filter(|it| it.verdict == Verdict::Challenge && !it.has_passed)
         {
-            let payees = [Some(plain(stop.payee)), plain(stop.payee).spare()];
-            let answer = new.iter().find(|it| {
-                it.method == Method::Password
-                    && it.amount == stop.amount
-                    && payees.contains(&Some(plain(it.payee)))
-            });
-            stop.answer = answer.map(|it| it.id);
-            answers = answers.or(stop.answer);
+            let is_answer = |it: &&Authorized| {
+                it.method == Method::Password && stop.is_about(it.payee, it.amount, self.account)
+            };
+            let answer = new.iter().find(is_answer).map(|it| it.id);
+            (stop.answer, answers) = (answer.or(stop.answer), answer.or(answers));
         }
         for new in new.iter().filter(|_| answers.is_some()) {
             let authorized = &mut self.wallet.authorized;
@@ -294,11 +326,51 @@ impl Body {
         place.map(|place| self.wallet.authorized.remove(place)).is_some()
     }
 
-    /// An answered stop stays as long as its answer may.
+    /// The answer to a payment that lacks an authorization. One that a rule has put off may have outlived its authorization, and
+    /// must not lose its key for that.
+    pub(super) fn unauthorized(&self, present: Present<'_>) -> Rejection {
+        let is_waiting = |it: &Stop| it.key.is_some() && it.key == present.key() && !it.has_passed;
+        if self.stops.iter().any(is_waiting) {
+            Rejection::RiskChallenged
+        } else {
+            Rejection::AuthorizationNeeded
+        }
+    }
+
     pub(super) fn drop_stops(&mut self, now: Time) {
-        self.stops.retain(|stop| {
-            now < stop.until.plus_ms(stop.answer.map_or(0, |_| super::AUTHORIZED_MS_MAX))
-        });
+        self.stops.retain(|stop| now < stop.until);
+    }
+
+    /// The step that sets a card's plan or autopay. One for another person's card is screened, because now the customer is present.
+    pub(in crate::customer) fn schedule_step(
+        &mut self,
+        card: CardId,
+        minor: u64,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Step {
+        let (amount, changed) =
+            (Amount::from_minor(minor).ok(), EventKind::CardChanged { card }.to(self.account));
+        let Some(amount) = amount.filter(|_| self.card(card).is_some_and(|it| it.is_others)) else {
+            return self.step().report(changed);
+        };
+        let outgoing = Outgoing::new(
+            Payee::Card(card),
+            amount,
+            Kind::OthersCard,
+            Source::Balance,
+            present.transfer(),
+        );
+        let outgoing =
+            Outgoing { about: Judged::Autopay(card), counts: Counts::Nowhere, ..outgoing };
+        // A consent does not say whether a device gave it, so the newest key is assumed.
+        let device_enrolled = self.device_keys.last().map(|it| it.created);
+        let consent =
+            Consent { method: risk::Method::Password, device_enrolled, ..Consent::default() };
+        match self.screen(&outgoing, &consent, record, present) {
+            Ok(flag) => self.step().report(changed).with_all(flag),
+            Err(stopped) => stopped.into_step(record, record),
+        }
     }
 }
 
@@ -307,7 +379,8 @@ fn account_of(payee: Payee) -> Option<AccountId> {
 }
 
 /// The reports against a payee. For an envelope with named receivers, those against the most reported one.
-fn reports_against(payee: Payee, record: &Order, present: Present<'_>) -> PayeeReports {
+fn reports_against(outgoing: &Outgoing, record: &Order, present: Present<'_>) -> PayeeReports {
+    let payee = outgoing.payee;
     let reports = present.directory.fraud_reports(record.tenant, Reporter::Tenant);
     let Some((reports, id)) = reports.zip(account_of(payee)) else {
         return PayeeReports::default();
@@ -316,7 +389,7 @@ fn reports_against(payee: Payee, record: &Order, present: Present<'_>) -> PayeeR
     let Some(order) = OrderId::of_payee(id) else { return against(id) };
     let named = named_shares(payee, present).into_iter().flatten().map(|share| share.receiver);
     named
-        .chain(present.reported_payee(order))
+        .chain(outgoing.merchant.or(present.reported_payee(order)))
         .map(against)
         .max_by_key(|it| it.payers)
         .unwrap_or_default()

@@ -148,7 +148,7 @@ impl Body {
                 }
         };
         let Standing { id, terms, .. } =
-            *self.standing(now).find(covers).ok_or(Rejection::AuthorizationNeeded)?;
+            *self.standing(now).find(covers).ok_or_else(|| self.unauthorized(present))?;
         let limit = Some((Count::Standing(id), (Limit::Day, terms.day_max.minor())));
         Ok(Consent {
             limit,

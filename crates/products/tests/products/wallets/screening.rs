@@ -3,6 +3,8 @@
 use ledger::directory::{FraudReport, REPORT_MS, Reporter, RuleFile};
 use ledger::feature::LEVEL_6;
 use ledger::{ChildScan, Direction, Time, TransferId};
+use products::customer::wallet::RequestDigest;
+use products::customer::{Card, CardFunding};
 use products::risk::{Finding, Verdict};
 
 use super::*;
@@ -185,6 +187,50 @@ fn a_held_payment_pays_when_the_hour_has_passed_and_a_denied_one_never() {
 }
 
 #[test]
+fn a_waiting_payment_keeps_its_key_when_its_authorization_expires() {
+    let mut scene = screened(Layout::CrossShard, "rule second: hold if payments_hour > 1");
+    let Party { account: payee, tenant } = scene.payee;
+    scene.authorize_and_send(payee, UNITS).unwrap();
+    assert_eq!(scene.authorize_and_send(payee, UNITS), Err(Rejection::RiskHeld));
+    let (key, payment) = (scene.last_key(), op::pays(scene.payer, payee, UNITS));
+    scene.pass(2 * HOUR_MS);
+    assert_eq!(scene.ask_again(key, tenant, payment.clone()).map(drop), CHALLENGED);
+    scene.authorize(payee, UNITS);
+    scene.ask_again(key, tenant, payment).unwrap();
+    assert_eq!(scene.send(payee, UNITS), NEEDED);
+}
+
+#[test]
+fn neither_a_debit_card_nor_a_plan_is_a_way_around_the_rules() {
+    let mut scene = Scene::new(LEVEL_6, Layout::SameShard, 1);
+    let payer = scene.payer;
+    op::customer(&mut scene, payer);
+    let others = Card {
+        id: CardId(3),
+        token: "tok_3".to_owned(),
+        is_others: true,
+        ..scene.body().cards[0].clone()
+    };
+    scene.act(&Action::Bind(others)).unwrap();
+    scene.act(&Action::Card(CardAction::SetFunding(CardId(1), CardFunding::Debit))).unwrap();
+    scene.protect();
+    scene.publish(DENY_ALL);
+    let repayment = scene.prepared(|scene| op::card_order(scene, Kind::Repayment, None));
+    assert_eq!(scene.command(repayment), Err(Rejection::RiskDenied));
+
+    let entries = vec![(start().plus_ms(HOUR_MS), minor(UNITS))];
+    let plan = NewPlan { card: CardId(3), from: None, currency: CNY, entries };
+    let Action::Autopay(_, schedule) = autopay() else { unreachable!() };
+    for action in [Action::Card(CardAction::SetPlan(plan)), Action::Autopay(CardId(3), schedule)] {
+        let request = RequestDigest::new(scene.record(), &action.encode());
+        scene.wallet(WalletAction::Consent(RIGHT, request)).unwrap();
+        assert_eq!(scene.act(&action), Err(Rejection::RiskDenied));
+    }
+    scene.pass(2 * HOUR_MS);
+    assert_eq!(scene.balance(payer), OPENING.into());
+}
+
+#[test]
 fn no_rule_stops_a_debt_or_a_return() {
     let cases: [Prepare; 5] = [
         op::reverse,
@@ -210,8 +256,7 @@ fn no_rule_stops_a_debt_or_a_return() {
 #[test]
 fn an_autopay_is_only_flagged() {
     let mut scene = screened(Layout::SameShard, DENY_ALL);
-    let request =
-        products::customer::wallet::RequestDigest::new(scene.record(), &autopay().encode());
+    let request = RequestDigest::new(scene.record(), &autopay().encode());
     scene.wallet(WalletAction::Consent(RIGHT, request)).unwrap();
     scene.act(&autopay()).unwrap();
     scene.pass(HOUR_MS);
@@ -272,6 +317,8 @@ fn only_a_tenants_live_reports_count_and_each_payer_once() {
     assert!(!pays(&mut scene));
     scene.pass(1_000);
     assert!(pays(&mut scene));
+    scene.pass(HOUR_MS);
+    assert!(!scene.groups[0].ledger.directory().has_fraud_reports(), "expired reports are deleted");
 }
 
 #[test]
