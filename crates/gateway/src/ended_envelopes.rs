@@ -30,11 +30,18 @@ impl EndedEnvelopes {
     }
 }
 
-/// An envelope's slot, and its mark there, which is never 0. The hash is short, so that a frame's lookups overlap.
+/// A hash that is short, so that a frame's lookups overlap.
+#[inline]
+pub(crate) fn mix(tenant: TenantId, id: u128) -> u64 {
+    const MIXER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+    const TENANT_MIXER: u64 = 0xd6e8_feb8_6659_fd93;
+    let id = id ^ u128::from(u64::from(tenant.0).wrapping_mul(TENANT_MIXER));
+    ((id ^ (id >> 64)).wrapping_mul(MIXER) >> 64) as u64
+}
+
+/// An envelope's slot, and its mark there, which is never 0.
 #[inline]
 fn place(tenant: TenantId, id: OrderId) -> (usize, u32) {
-    const MIXER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
-    let id = id.to_u128() ^ u128::from(tenant.0);
-    let hash = ((id ^ (id >> 64)).wrapping_mul(MIXER) >> 64) as u64;
+    let hash = mix(tenant, id.to_u128());
     (usize::try_from(hash & 0xffff_ffff).unwrap_or(0) % SLOTS, (hash >> 32) as u32 | 1)
 }

@@ -42,6 +42,7 @@ mod dial;
 mod directory;
 mod ended_envelopes;
 mod keys;
+mod known_currencies;
 mod leases;
 mod link;
 pub mod meter;

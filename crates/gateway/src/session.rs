@@ -243,8 +243,9 @@ impl Reader {
         if let Some(limit) = limit {
             return self.api.writer.shed_frame(count, priority, limit, caller, way);
         }
+        let knows = |envelope, receiver| router.knows_claim(grant.tenant, envelope, receiver);
+        let checks_payees = wanted.iter().any(|it| it.checks_payee(knows));
         let (writer, grant) = (Arc::clone(&self.api.writer), grant.clone());
-        let checks_payees = wanted.iter().any(Request::checks_payee);
         let start = async move {
             let needs_reads = checks_payees || wanted.iter().any(Request::needs_reads);
             let transactions = needs_reads

@@ -36,7 +36,7 @@ use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::trace::Sampling;
 use crate::trial_balance::Reporter;
-use crate::write::{RiskCheck, RiskEngine, Router, Writer};
+use crate::write::{KnownPayees, RiskCheck, RiskEngine, Router, Writer};
 
 /// The services' dependencies other than the cluster. By default every caller is the operator, and
 /// no external system is called.
@@ -85,6 +85,7 @@ pub struct Setup {
 struct Shared {
     views: Arc<EnvelopeViews>,
     ended: Arc<EndedEnvelopes>,
+    payees: Arc<KnownPayees>,
     directory: Arc<SharedDirectory>,
     watchers: Arc<Watchers>,
     turns: Turns,
@@ -117,6 +118,7 @@ impl Setup {
         let shared = Shared {
             views: Arc::new(EnvelopeViews::new(config.topology.shards())),
             ended: Arc::default(),
+            payees: Arc::default(),
             directory: Arc::default(),
             watchers: Arc::default(),
             turns: Turns::default(),
@@ -180,7 +182,7 @@ impl Setup {
             link::begin(shards, dial, &directory, limits.frames_in_flight, &budget, &meter, spawn);
         let directory = Cached::new(directory);
         let router = Router::new(shards, links.clone(), meta, budget, shared.ended);
-        let router = router.following(directory.clone());
+        let router = router.following(directory.clone()).sharing(shared.payees);
         let router = Arc::new(router.watched(Arc::clone(&meter), options.sampling));
 
         let reads = Reads::new(

@@ -48,6 +48,7 @@ pub(crate) use error::WriteResult;
 pub use error::{Halt, WriteError, Written};
 pub use operator_write::OperatorWrite;
 pub(crate) use other_scope::Sign;
+pub(crate) use payees::KnownPayees;
 pub use pipeline::Writer;
 pub(crate) use retries::is_contested;
 pub(crate) use risk::RiskCheck;

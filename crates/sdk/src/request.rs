@@ -193,16 +193,6 @@ impl Request {
         self
     }
 
-    /// Has a claim go ahead without a read of its receiver's account, as in a rush. A share that the account cannot take then becomes
-    /// unclaimed funds. Has no effect on other requests.
-    #[must_use]
-    pub const fn skip_receiver_check(mut self) -> Self {
-        if let Command::ClaimEnvelope(claim) = self.command_mut() {
-            claim.skip_receiver_check = true;
-        }
-        self
-    }
-
     /// Names the court order or risk case that a freeze places, or an unfreeze lifts. Has no effect on other requests.
     #[must_use]
     pub fn with_freeze_reference(mut self, reference: impl Into<String>) -> Self {

@@ -107,12 +107,7 @@ impl QuietCluster {
         let claim = async || {
             let name = send().await.0.resource;
             let (idempotency_key, receiver_account) = (self.key(), account_name(b));
-            let request = v1::ClaimEnvelopeRequest {
-                idempotency_key,
-                name,
-                receiver_account,
-                skip_receiver_check: true,
-            };
+            let request = v1::ClaimEnvelopeRequest { idempotency_key, name, receiver_account };
             self.call(Request::new(request), |api, it| api.claim_envelope(it)).await.1
         };
         let transact = async |legs| {

@@ -114,7 +114,7 @@ fn wanted(request: &Request) -> client::Request {
         }
         Command::Act { order, action } => {
             let receiver = products::envelope::receiver(action).expect("a claim has a receiver");
-            client::Request::claim_envelope((*order).into(), receiver).skip_receiver_check()
+            client::Request::claim_envelope((*order).into(), receiver)
         }
         _ => unreachable!("no client works with {request:?}"),
     };

@@ -119,7 +119,6 @@ fn asked_of_others() -> [Command; 6] {
             idempotency_key: idempotency_key.clone(),
             name: convert::envelope_name(order(AccountKind::Envelope).into()),
             receiver_account: PAYEE.to_owned(),
-            skip_receiver_check: false,
         }),
         Command::AcceptOffer(v1::AcceptOfferRequest {
             idempotency_key: idempotency_key.clone(),

@@ -64,7 +64,6 @@ fn late_claims(part: &str, key: fn(u64) -> u128) {
             idempotency_key: uuid_text(key(number)),
             name: envelope_name(envelope_id(number).into()),
             receiver_account: account_name(account_id(number)),
-            skip_receiver_check: true,
         })
     };
     let requests = (0..TRANSFERS_PER_BATCH).map(|it| v1::Request { command: Some(claim(it)) });

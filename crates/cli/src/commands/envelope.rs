@@ -91,9 +91,6 @@ struct Claim {
     /// Receiver's account alias or id
     #[arg(value_name = "RECEIVER")]
     receiver: String,
-    /// Do not read the receiver's account first. A share that it cannot take becomes unclaimed funds
-    #[arg(long)]
-    skip_receiver_check: bool,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -179,8 +176,6 @@ fn claim(args: &Claim, context: &CliContext<'_>) -> Result<(), Failure> {
     let receiver = context.account(&args.receiver)?;
     app::block_on(async {
         let request = Request::claim_envelope(args.envelope, receiver);
-        let request =
-            if args.skip_receiver_check { request.skip_receiver_check() } else { request };
         let sent = context.send(request, None, &args.key).await?;
         // Read the envelope for its currency. The claim has succeeded even if this read fails.
         let envelope =

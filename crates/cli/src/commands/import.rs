@@ -17,8 +17,9 @@ use spreadsheet::{Options, fold};
 
 /// Pay the rows of a CSV or .xlsx file, each exactly once
 ///
-/// A map says what the file's columns mean. Running the command again pays only what is still unpaid. If the file was re-saved,
-/// sorted or corrected, the command stops before it pays anything and names the rows that an earlier import paid.
+/// A map says what the file's columns mean. Running the command again pays only what is still unpaid. If the map has an
+/// `identity`, a changed file pays only its new rows. Otherwise a re-saved, sorted or corrected file stops before it pays anything, and
+/// the command names the rows that an earlier import paid.
 ///
 /// A file can have up to 2 GiB and 20,000,000 rows, and a row up to 64 KiB. The map's keys are described in docs/import.md.
 #[derive(Debug, clap::Args)]

@@ -27,7 +27,7 @@ enum Command {
 
 /// List the unclaimed funds of all tenants
 ///
-/// An example is an envelope share claimed for a closed account, which goes back to its sender after a day. Operators only.
+/// An example is an envelope share that waits for a frozen account. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore unclaimed list")]
 struct List {}

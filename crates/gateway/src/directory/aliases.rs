@@ -1,10 +1,13 @@
 //! A tenant's aliases in the gateway's copy of the directory.
 
+use std::time::Duration;
+
 use ledger::directory::{Name, Record};
 use ledger::{AccountId, Command, Directory, Feature, Rejection, TenantId};
 use tonic::Status;
 use wire::convert::{AliasMoves, Intent, Refusal, account_name, invalid, is_former_account};
 use wire::proto::v1;
+use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::write::WriteResult;
@@ -14,6 +17,9 @@ const PAGE_SIZE_MAX: usize = 1_000;
 
 /// Records of all kinds and tenants that one page examines. The same thread also carries payments.
 const EXAMINED_MAX: usize = 2_000;
+
+/// A gateway has a change by then: from its poll of the leader, or else by asking the other nodes.
+const SPREAD: Duration = Duration::from_secs(2);
 
 /// One page, in the order of creation. Its token is the version of the last record examined.
 pub(super) fn page(
@@ -64,6 +70,22 @@ impl Api {
             self.writer.send(record, deadline).await.or_ignore(Rejection::AccountClosed)?;
         }
         Ok(())
+    }
+
+    /// Waits until no gateway reads the former account of an alias that `put` has moved.
+    pub(super) async fn await_move(
+        &self,
+        put: &Intent,
+        deadline: runtime::Instant,
+    ) -> Result<(), Status> {
+        self.follower.look(deadline).await?;
+        if !self.access.alias_moves.get().is_move(put) {
+            return Ok(());
+        }
+        runtime::timeout_at(deadline, runtime::sleep(SPREAD)).await.map_err(|_| {
+            let cause = "the alias has moved, but other gateways need two seconds to see that; repeat this with a longer timeout";
+            status::failure_because(Failure::OutcomeUnknown, cause)
+        })
     }
 
     /// Records the aliases of an account that is about to be erased, so that a retry by one of them still finds its keys.

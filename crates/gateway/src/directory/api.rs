@@ -362,8 +362,10 @@ impl Directory for DirectoryApi {
         let grant = self.grant(&call)?;
         grant.check_moves().map_err(refused)?;
         let put = grant.read(call.get_ref()).map_err(refused)?;
-        self.api.record_former_account(&put, deadline::of_call(call.metadata())).await?;
-        self.change(&grant, &call).await
+        let deadline = deadline::of_call(call.metadata());
+        self.api.record_former_account(&put, deadline).await?;
+        let posted = self.change(&grant, &call).await?;
+        self.api.await_move(&put, deadline).await.map(|()| posted)
     }
 
     async fn delete_alias(

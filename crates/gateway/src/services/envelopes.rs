@@ -1,6 +1,7 @@
 //! The `Envelopes` service.
 
 use group_commit::{Lane, Priority};
+use ledger::Command;
 use rand::TryRng;
 use rand::rngs::SysRng;
 use tonic::{Request, Response, Status};
@@ -46,6 +47,12 @@ impl Api {
         self.link_spender(grant, &local.pay, &caller).await?;
         let has_card = !asked.from_card.is_empty();
         let (payer, deadline) = (local.pay.payer.filter(|_| has_card), caller.deadline);
+        let make = local.make.as_ref().map(|it| it.request.command.bare());
+        if let Some(&Command::Make { order, currency, .. }) = make {
+            // Its claims follow at once.
+            let known = &self.router.payees.envelopes;
+            known.note(grant.tenant, order.to_u128(), currency, runtime::Instant::now());
+        }
         let posted = self.writer.send_envelope(local, on, caller).await?;
         let Some(payer) = payer else { return Ok(posted) };
         Ok(self.await_card(grant.tenant, payer, posted, asked.no_wait, deadline).await?)

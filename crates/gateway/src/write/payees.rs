@@ -1,7 +1,7 @@
 //! Refuses a hold or a claim whose payee could never be paid.
 //!
-//! Both are answered before the payee's shard has seen any money, so the gateway reads that account first. It can still be closed a
-//! moment later. The hold's post is then returned, and the share becomes unclaimed funds.
+//! Both are answered before the payee's shard has seen any money, so the gateway reads that account first, unless it has lately found
+//! it open. It can still be closed meanwhile. The hold's post is then returned, and the share becomes unclaimed funds.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,13 +16,22 @@ use wire::convert::Intent;
 
 use super::error::Halt;
 use super::pipeline::Writer;
+use super::router::Router;
+use crate::known_currencies::KnownCurrencies;
 use crate::reads::ReadOptions;
 
-/// Requests of one batch that are checked at once. Their reads share a call to each node.
+/// Reads of one batch that are made at once. They share a call to each node.
 const AT_ONCE: usize = 256;
 
-/// How long a hold waits for its payee's shard. It moves no money, and its post is checked, so it goes ahead after that.
-const HOLD_WAIT: Duration = Duration::from_secs(1);
+/// How long a batch waits for its payees' shards. Its other requests wait too.
+const WAIT: Duration = Duration::from_secs(1);
+
+/// What a gateway's workers remember, so that a rush of claims needs few reads. It has only each tenant's own accounts.
+#[derive(Debug, Default)]
+pub(crate) struct KnownPayees {
+    pub(crate) accounts: KnownCurrencies,
+    pub(crate) envelopes: KnownCurrencies,
+}
 
 /// What a request promises to pay later.
 #[derive(Clone, Copy, Debug)]
@@ -34,21 +43,41 @@ pub(super) enum Promise {
 /// `None` if the ledger shall decide.
 type Verdict = Result<Option<Rejection>, Status>;
 
-impl Writer {
+impl Router {
+    /// Whether a claim may be sent without a read.
     #[inline]
-    pub(super) fn promise(&self, intent: &Intent) -> Option<Promise> {
-        let (command, shards) = (intent.request.command.bare(), self.router.shards());
-        if let Command::Hold { debit, credit, currency, .. } = *command {
-            let is_far = shards.shard(debit.slot()) != shards.shard(credit.slot());
-            let is_account = envelope::can_receive(credit);
-            return (is_far && is_account).then_some(Promise::Hold { payee: credit, currency });
+    pub(crate) fn knows_claim(&self, tenant: TenantId, id: OrderId, payee: AccountId) -> bool {
+        if self.ended.has(tenant, id) {
+            return true;
         }
-        let Command::Act { order, action } = command else { return None };
-        if !intent.checks_receiver || self.router.ended.has(intent.request.tenant, *order) {
-            return None;
+        let (KnownPayees { accounts, envelopes }, now) = (&*self.payees, Instant::now());
+        let due = envelopes.get(tenant, id.to_u128(), now);
+        due.is_some() && due == accounts.get(tenant, payee.to_u128(), now)
+    }
+}
+
+impl Writer {
+    /// `None` if the request needs no check.
+    #[inline]
+    pub(super) fn promise(&self, Intent { request, .. }: &Intent) -> Option<Promise> {
+        let (router, tenant) = (&self.router, request.tenant);
+        match request.command.bare() {
+            &Command::Hold { debit, credit, currency, .. } => {
+                let shard = |account: AccountId| router.shards().shard(account.slot());
+                let known = || router.payees.accounts.get(tenant, credit.to_u128(), Instant::now());
+                let is_unknown = shard(debit) != shard(credit)
+                    && envelope::can_receive(credit)
+                    && known() != Some(currency.number());
+                is_unknown.then_some(Promise::Hold { payee: credit, currency })
+            }
+            Command::Act { action, .. } => {
+                let id = crate::priority::claimed(&request.command)?;
+                let payee = envelope::receiver(action).filter(|it| envelope::can_receive(*it))?;
+                let is_unknown = !router.knows_claim(tenant, id, payee);
+                is_unknown.then_some(Promise::Share { payee, envelope: id })
+            }
+            _ => None,
         }
-        let payee = envelope::receiver(action).filter(|it| envelope::can_receive(*it))?;
-        Some(Promise::Share { payee, envelope: *order })
     }
 
     /// Replaces each request whose payee is missing, closed or in another currency. A frozen one may be paid later.
@@ -57,14 +86,15 @@ impl Writer {
         requests: &mut [Result<Intent, Halt>],
         deadline: Instant,
     ) {
+        let now = Instant::now();
+        let wait = (deadline.saturating_duration_since(now) / 2).min(WAIT);
+        let reads_end = now.checked_add(wait).unwrap_or(now);
+        self.learn_about_claims(requests, reads_end).await;
         let opens = |it: &Intent| {
             let Command::Open { account, .. } = it.request.command.bare() else { return None };
             Some(*account)
         };
         let opened: BTreeSet<_> = requests.iter().flatten().filter_map(opens).collect();
-        let now = Instant::now();
-        let wait = (deadline.saturating_duration_since(now) / 2).min(HOLD_WAIT);
-        let hold_deadline = now.checked_add(wait).unwrap_or(now);
         let mut checks = Vec::new();
         for request in requests {
             let Some(promise) = request.as_ref().ok().and_then(|it| self.promise(it)) else {
@@ -72,28 +102,56 @@ impl Writer {
             };
             let (Promise::Hold { payee, .. } | Promise::Share { payee, .. }) = promise;
             if !opened.contains(&payee) {
-                checks.push(self.check_payee(request, promise, hold_deadline, deadline));
+                checks.push(self.check_payee(request, promise, reads_end, deadline));
             }
         }
         stream::iter(checks).buffer_unordered(AT_ONCE).collect::<()>().await;
+    }
+
+    /// Reads each unknown receiver and envelope once. That leaves only the claims that look wrong, or pay another tenant.
+    async fn learn_about_claims(&self, requests: &[Result<Intent, Halt>], deadline: Instant) {
+        let (known, now) = (&self.router.payees, Instant::now());
+        let (mut accounts, mut envelopes) = (BTreeSet::new(), BTreeSet::new());
+        for intent in requests.iter().flatten() {
+            let Some(Promise::Share { payee, envelope }) = self.promise(intent) else { continue };
+            let tenant = intent.request.tenant;
+            if known.accounts.get(tenant, payee.to_u128(), now).is_none() {
+                accounts.insert((tenant, payee));
+            }
+            if known.envelopes.get(tenant, envelope.to_u128(), now).is_none() {
+                envelopes.insert((tenant, envelope));
+            }
+        }
+        let accounts =
+            stream::iter(accounts).for_each_concurrent(AT_ONCE, |(tenant, id)| async move {
+                let _noted = self.find_payee(tenant, id, deadline).await;
+            });
+        let envelopes =
+            stream::iter(envelopes).for_each_concurrent(AT_ONCE, |(tenant, id)| async move {
+                let options = ReadOptions { stale_ok: true, deadline };
+                if let Ok(Some(order)) = self.reads.own_order(tenant, id, options).await {
+                    known.envelopes.note(tenant, id.to_u128(), order.currency, now);
+                }
+            });
+        join(accounts, envelopes).await;
     }
 
     async fn check_payee(
         &self,
         request: &mut Result<Intent, Halt>,
         promise: Promise,
-        hold_deadline: Instant,
+        reads_end: Instant,
         deadline: Instant,
     ) {
         let Ok(intent) = request else { return };
         let key = intent.request.scoped_key();
         let verdict = match promise {
-            Promise::Hold { payee, currency } => Ok(self
-                .judge_hold(key.tenant, payee, currency, hold_deadline)
-                .await
-                .unwrap_or(None)),
+            Promise::Hold { payee, currency } => {
+                self.judge_hold(key.tenant, payee, currency, reads_end).await
+            }
+            // One shard that is away must not stop a rush. A share that cannot be paid goes back.
             Promise::Share { payee, envelope } => {
-                self.judge_share(key.tenant, payee, envelope, deadline).await
+                self.judge_share(key.tenant, payee, envelope, reads_end).await.or(Ok(None))
             }
         };
         let halt = match verdict {
@@ -129,7 +187,11 @@ impl Writer {
     ) -> Verdict {
         let order = self.reads.own_order(tenant, id, ReadOptions::fresh(deadline));
         let (order, account) = join(order, self.find_payee(tenant, payee, deadline)).await;
-        let Some(order) = order?.filter(|it| it.ended_at.is_none()) else { return Ok(None) };
+        let Some(order) = order? else { return Ok(None) };
+        self.router.payees.envelopes.note(tenant, id.to_u128(), order.currency, Instant::now());
+        if order.ended_at.is_some() {
+            return Ok(None);
+        }
         // No later than its payment, when the tenant's permissions count.
         let agreed_at = envelope::Body::of(&order).envelope.expires_at().minus_ms(OPEN_MS);
         Ok(self.refusal(tenant, agreed_at, &account?, order.currency))
@@ -143,6 +205,9 @@ impl Writer {
     ) -> Result<Payee, Status> {
         let sees_all = self.reads.has(Feature::CheckedPayees, &[], deadline).await?;
         let account = self.reads.payee_account(tenant, id, sees_all, deadline).await?;
+        if let Some(open) = account.filter(|it| it.tenant == tenant && !it.closed) {
+            self.router.payees.accounts.note(tenant, id.to_u128(), open.currency, Instant::now());
+        }
         Ok(Payee { account, sees_all })
     }
 

@@ -16,6 +16,7 @@ use wire::{Failure, Reply, status};
 use super::call::{Caller, Finished, Opening, Way};
 use super::card_numbers::CardMask;
 use super::error::Halt;
+use super::payees::KnownPayees;
 use crate::budget::{Budget, Permit};
 use crate::cached::Cached;
 use crate::ended_envelopes::EndedEnvelopes;
@@ -49,6 +50,7 @@ pub struct Router {
     budget: Arc<Budget>,
     pub(crate) turnstile: Turnstile,
     pub(crate) ended: Arc<EndedEnvelopes>,
+    pub(crate) payees: Arc<KnownPayees>,
     crowded_frames: AtomicUsize,
     draining: AtomicBool,
     meter: Arc<Meter>,
@@ -74,11 +76,16 @@ impl Router {
             budget,
             turnstile,
             ended,
+            payees: Arc::default(),
             crowded_frames,
             draining,
             meter,
             sampling,
         }
+    }
+
+    pub(crate) fn sharing(self, payees: Arc<KnownPayees>) -> Self {
+        Self { payees, ..self }
     }
 
     pub(crate) fn watched(self, meter: Arc<Meter>, sampling: Sampling) -> Self {
@@ -248,7 +255,7 @@ impl Router {
         place: usize,
         read: Result<Intent, Halt>,
     ) {
-        let Intent { request, made, payer, .. } = match read {
+        let Intent { request, made, payer } = match read {
             Ok(intent) => intent,
             Err(Halt::Refused(refusal)) => return call.refuse(place, refusal),
             Err(Halt::Rejected(rejection)) => {
@@ -268,8 +275,14 @@ impl Router {
             return call.shed(place, priority, GatewayLimit::Requests);
         }
         call.note(place, made, payer);
-        if let Command::MultiTransfer { legs, .. } = request.command.bare() {
-            call.note_split(place, request.scoped_key(), legs.len());
+        match request.command.bare() {
+            Command::MultiTransfer { legs, .. } => {
+                call.note_split(place, request.scoped_key(), legs.len());
+            }
+            Command::Close { account } => {
+                self.payees.accounts.forget(request.tenant, account.to_u128());
+            }
+            _ => {}
         }
         let link = if request.command.is_for_meta() {
             &self.meta

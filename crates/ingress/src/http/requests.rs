@@ -497,23 +497,14 @@ pub(super) struct ClaimEnvelope {
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     receiver_account: String,
-    /// Do not read the receiver's account first. Set it in a rush, if you know that the account is open. A share that the account
-    /// cannot take then becomes unclaimed funds.
-    #[serde(default)]
-    skip_receiver_check: bool,
 }
 
 impl Wanted for ClaimEnvelope {
     type Message = v1::ClaimEnvelopeRequest;
 
     fn message(self, key: String, name: String) -> Self::Message {
-        let Self { receiver_account, skip_receiver_check } = self;
-        v1::ClaimEnvelopeRequest {
-            idempotency_key: key,
-            name,
-            receiver_account,
-            skip_receiver_check,
-        }
+        let receiver_account = self.receiver_account;
+        v1::ClaimEnvelopeRequest { idempotency_key: key, name, receiver_account }
     }
 }
 

@@ -283,7 +283,6 @@ fn envelope(
 
 fn claim(key: &str, name: &str, receiver: &str) -> Command {
     Command::ClaimEnvelope(v1::ClaimEnvelopeRequest {
-        skip_receiver_check: false,
         idempotency_key: key.into(),
         name: name.into(),
         receiver_account: receiver.into(),

@@ -34,7 +34,6 @@ async fn envelope(cluster: &mut Cluster) -> v1::ClaimEnvelopeRequest {
         idempotency_key: "claim".to_owned(),
         name,
         receiver_account: account,
-        skip_receiver_check: true,
     }
 }
 

@@ -34,8 +34,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
     let record = |failure: &exit::Failure| screen.record(format_args!("error: {failure}"));
     plan.shards = shard_count(args, &plan.target).inspect_err(record)?;
     if let Target::Cluster { gate, .. } = &plan.target {
-        let ask = async { Ok(status::group_count(gate).await) };
-        plan.groups = block_on(LocalSet::new().run_until(ask))?;
+        let ask =
+            async { Ok((status::group_count(gate).await, status::node_addresses(gate).await)) };
+        (plan.groups, plan.node_addresses) = block_on(LocalSet::new().run_until(ask))?;
     }
     let stage = Stage { plan: &plan, files: &files, screen, program: &program, baseline };
     let result = if args.find_peak { find_peak(args, &stage) } else { run_once(args, &stage) };

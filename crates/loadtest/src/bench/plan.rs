@@ -1,5 +1,6 @@
 //! A run's plan: the validated flags, with defaults filled in.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::args::{Api, Args, KeyOrder, Preset, Store, ViewApi, Workload, flag};
@@ -49,6 +50,8 @@ pub(super) struct Plan {
     pub(super) shards: u16,
     /// The number of Raft groups at the start. `None` if an existing cluster did not report it.
     pub(super) groups: Option<u16>,
+    /// Those of an existing cluster.
+    pub(super) node_addresses: BTreeSet<String>,
     pub(super) until: Until,
     pub(super) accounts: u32,
     /// Maximum requests per frame.
@@ -153,6 +156,7 @@ impl Plan {
             target: target(args, settings, trickle)?,
             shards: args.shards,
             groups: args.cluster.is_none().then_some(groups),
+            node_addresses: BTreeSet::new(),
             until,
             accounts: args.accounts.saturating_add(is_flood.into()),
             batch: usize::from(batch),

@@ -178,7 +178,6 @@ impl Asker<'_> {
             idempotency_key,
             name: envelope_name(claim.envelope),
             receiver_account: claim.receiver.to_string(),
-            skip_receiver_check: true,
         };
         v1::Request { command: Some(v1::request::Command::ClaimEnvelope(claim)) }
     }

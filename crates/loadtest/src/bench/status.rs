@@ -1,6 +1,6 @@
 //! Queries the status of the nodes, and the readiness of the gateway.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -61,15 +61,25 @@ pub(super) fn group(shard: u16, status: &ReplicaStatus) -> GroupId {
     status.group_id.map_or(GroupId::single(shard), GroupId::from_bits)
 }
 
-/// The number of groups behind a gateway, without the meta group. `None` unless it reports on every shard.
-pub(super) async fn group_count(gate: &GatewayAddress) -> Option<u16> {
+async fn cluster_status(gate: &GatewayAddress) -> Option<ClusterStatus> {
     let method = MethodHead::new(gate, "/paycore.v1.Cluster/GetCluster").ok()?;
     let asking = async {
         let channel = Channel::connect(gate).await.ok()?;
         channel.unary(&method, encoded(&GetClusterRequest {})).await.ok()
     };
     let answer = tokio::time::timeout(CLUSTER_MAX, Box::pin(asking)).await.ok()??;
-    let mut shards = ClusterStatus::decode(answer).ok()?.shards;
+    ClusterStatus::decode(answer).ok()
+}
+
+/// The addresses of the nodes behind a gateway, which tell one cluster from another.
+pub(super) async fn node_addresses(gate: &GatewayAddress) -> BTreeSet<String> {
+    let nodes = cluster_status(gate).await.map(|it| it.nodes).unwrap_or_default();
+    nodes.into_iter().map(|node| node.address).collect()
+}
+
+/// The number of groups behind a gateway, without the meta group. `None` unless it reports on every shard.
+pub(super) async fn group_count(gate: &GatewayAddress) -> Option<u16> {
+    let mut shards = cluster_status(gate).await?.shards;
     shards.retain(|shard| !shard.is_meta);
     if shards.iter().any(|shard| shard.replicas.is_empty()) {
         return None;

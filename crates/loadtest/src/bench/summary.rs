@@ -2,7 +2,7 @@
 
 pub(super) mod merge;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -68,6 +68,8 @@ pub(super) struct Summary {
     shards: u16,
     /// The number of groups at the start.
     groups: Option<u16>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    node_addresses: BTreeSet<String>,
     node_threads: Option<u16>,
     gateway_threads: Option<u16>,
     generator_threads: usize,
@@ -299,6 +301,7 @@ impl Summary {
             nodes: spawned,
             shards: plan.shards,
             groups: plan.groups,
+            node_addresses: plan.node_addresses.clone(),
             node_threads: plan.threads().map(|threads| threads.node),
             gateway_threads: plan.threads().map(|threads| threads.gateway),
             batch: plan.batch,

@@ -33,7 +33,6 @@ struct EncodedClaim {
     before_key: Vec<u8>,
     before_envelope: Vec<u8>,
     before_receiver: Vec<u8>,
-    after_receiver: Vec<u8>,
 }
 
 #[derive(Clone, Debug)]
@@ -114,7 +113,6 @@ impl Template {
         put_digits(envelope.order().to_u128(), to);
         to.extend_from_slice(&self.claim.before_receiver);
         put_digits(receiver.to_u128(), to);
-        to.extend_from_slice(&self.claim.after_receiver);
     }
 }
 
@@ -149,7 +147,7 @@ impl EncodedTransfer {
 }
 
 impl EncodedClaim {
-    /// Splits an encoded sample at the variable fields.
+    /// Splits an encoded sample at the variable fields. The receiver is the last field.
     fn of(encode: impl Fn(v1::ClaimEnvelopeRequest) -> Vec<u8>) -> Self {
         let (key, envelope, receiver) =
             ("K".repeat(KEY_BYTES), "E".repeat(ID_DIGITS), "R".repeat(ID_DIGITS));
@@ -157,12 +155,12 @@ impl EncodedClaim {
             idempotency_key: key.clone(),
             name: format!("envelopes/env_{envelope}"),
             receiver_account: format!("acc_{receiver}"),
-            skip_receiver_check: true,
         });
         let (before_key, rest) = cut(&model, key.as_bytes());
         let (before_envelope, rest) = cut(rest, envelope.as_bytes());
         let (before_receiver, rest) = cut(rest, receiver.as_bytes());
-        Self { before_key, before_envelope, before_receiver, after_receiver: rest.to_vec() }
+        assert!(rest.is_empty(), "the receiver is the last field");
+        Self { before_key, before_envelope, before_receiver }
     }
 }
 
@@ -228,7 +226,6 @@ mod tests {
             idempotency_key: "0199c2f0-0000-7000-8000-00000000002a".to_owned(),
             name: envelope_name(envelope),
             receiver_account: claim.receiver.to_string(),
-            skip_receiver_check: true,
         };
         let command = Some(v1::request::Command::ClaimEnvelope(meant));
         assert_eq!(frame.requests, [v1::Request { command }]);

@@ -37,3 +37,14 @@ pub(crate) fn ask(address: &str, head: &str, body: &str) -> Option<(u16, String)
     let (head, body) = answer.split_once("\r\n\r\n")?;
     Some((head.split_whitespace().nth(1)?.parse().ok()?, body.to_owned()))
 }
+
+/// A batch that claims a share for a closed account. The receiver of a claim is not checked if its batch also opens that account,
+/// so this has the effect of a close just after the check.
+pub(crate) fn late_claim(envelope: &str, receiver: &str) -> serde_json::Value {
+    let key = format!("{envelope} {receiver}");
+    let open = serde_json::json!({ "account": receiver, "currency_code": "CNY" });
+    serde_json::json!({ "requests": [
+        { "idempotency_key": format!("open {key}"), "open_account": open },
+        { "idempotency_key": key, "name": envelope, "claim_envelope": { "receiver_account": receiver } },
+    ] })
+}

@@ -34,7 +34,7 @@ mod wait;
 pub(crate) use self::{
     builder::Builder,
     cluster::Cluster,
-    http::{ask, get, post, post_without_key},
+    http::{ask, get, late_claim, post, post_without_key},
     shared::Shared,
     topology::free,
     wait::{PATIENCE, until},

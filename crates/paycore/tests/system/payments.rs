@@ -279,10 +279,8 @@ fn unclaimed_money(run: &Run) {
         );
         let sent = run.done(&format!("envelope send {sender} --total 1.00 --shares 1"));
         run.refused(&format!("account close {sender}"), &["offers that it has sent"]);
-        run.done(&format!(
-            "envelope claim {} {gone} --skip-receiver-check",
-            sent["envelope"].as_str().unwrap()
-        ));
+        let claim = crate::support::late_claim(sent["envelope"].as_str().unwrap(), gone);
+        assert_eq!(run.ask("late", "/v1/batches", &claim).0, 200);
     }
     let list = || run.done("unclaimed list")["unclaimed"].as_array().cloned();
     let all = until("all of it is listed", || list().filter(|all| all.len() == 6));

@@ -144,6 +144,7 @@ fn a_claim_for_an_account_that_cannot_be_paid_takes_no_share() {
     cluster.json(&format!("transfer {leaver} {sender} 1 --currency CNY"));
     cluster.json(&format!("account close {leaver}"));
     assert_eq!(cluster.json(&claim)["replayed"], true);
+    fails(&cluster, &format!("envelope claim {envelope} {leaver}"), "ACCOUNT_CLOSED");
     // The operator may pay any tenant.
     let foreign = open(&cluster, &format!("--tenant 7 --id {}", id(104, 1)));
     cluster.json(&format!("envelope claim {envelope} {foreign}"));

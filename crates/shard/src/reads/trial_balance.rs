@@ -1,5 +1,7 @@
 //! Answers the reads behind a trial balance.
 
+use std::collections::BTreeSet;
+
 use consensus::{ReadError, Replica};
 use ledger::value_dates::PostingDates;
 use ledger::{Annotated, BookedLeg, Ledger, Sequence, TenantId, ValueDate, codec};
@@ -11,6 +13,9 @@ use super::failure;
 
 /// Apply waits while a page is copied, so pages are short. With the longest metadata, one has 2 MiB.
 const ACCOUNTS_MAX: usize = 1_024;
+
+/// An erasure removes a wallet's metadata. Its own line shows what the other groups have lost.
+const ERASED_GROUP: &str = "(erased)";
 
 /// About 32 blocks of the journal.
 const POSTINGS_MAX: usize = 2_048;
@@ -56,7 +61,15 @@ async fn accounts(
     let annotated = rows.iter().filter_map(|(_, it)| group_by.map(|_| Annotated::Account(it.id)));
     let annotations =
         replica.annotations_before(tenant, annotated.collect(), grouped_before).await?;
-    let group_of = |id| annotations.get(&Annotated::Account(id))?.get(group_by?).map(str::to_owned);
+    let erased: BTreeSet<_> = replica.with_ledger(|ledger| {
+        let closed = rows.iter().filter(|(_, it)| it.closed).map(|(_, it)| it.id);
+        closed.filter(|id| ledger.is_erased(*id)).collect()
+    });
+    let group_of = |id| {
+        let key = group_by?;
+        let own = || annotations.get(&Annotated::Account(id))?.get(key);
+        erased.contains(&id).then_some(ERASED_GROUP).or_else(own).map(str::to_owned)
+    };
     let accounts = rows.iter().map(|(_, account)| AccountRow {
         id: account.id,
         kind: account.kind,

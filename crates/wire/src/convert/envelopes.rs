@@ -134,8 +134,7 @@ impl ToIntent for v1::ClaimEnvelopeRequest {
         let receiver = fields.account("receiver_account", &self.receiver_account);
         let (envelope, receiver) = fields.done(envelope.zip(receiver))?;
         let action = Action::Open { receiver }.encode();
-        let claim = intent(key, tenant, Command::Act { order: envelope.order(), action });
-        Ok(Intent { checks_receiver: !self.skip_receiver_check, ..claim })
+        Ok(intent(key, tenant, Command::Act { order: envelope.order(), action }))
     }
 }
 

@@ -89,6 +89,16 @@ impl AliasMoves {
         Self { tenants: tenants.collect(), secret }
     }
 
+    /// Whether the alias that `put` creates has had another account.
+    #[must_use]
+    pub fn is_move(&self, put: &Intent) -> bool {
+        let Command::Direct { name: Name::Alias(tenant, alias), .. } = put.request.command.bare()
+        else {
+            return false;
+        };
+        self.tenants.get(tenant).is_some_and(|it| trail(it, self.secret, alias).next().is_some())
+    }
+
     /// Starts to note the moved aliases of one call. `None` if the tenant has never moved one.
     #[inline]
     #[must_use]

@@ -27,14 +27,12 @@ pub struct Intent {
     pub made: Option<Made>,
     /// The paying account, if the command names only that account's customer record.
     pub payer: Option<AccountId>,
-    /// Whether it is a claim whose receiver the gateway reads first.
-    pub checks_receiver: bool,
 }
 
 impl From<Request> for Intent {
     #[inline]
     fn from(request: Request) -> Self {
-        Self { request, made: None, payer: None, checks_receiver: false }
+        Self { request, made: None, payer: None }
     }
 }
 

@@ -55,7 +55,6 @@ pub struct Claim {
     key: Key,
     order: OrderId,
     receiver: AccountId,
-    checks_receiver: bool,
 }
 
 impl Request {
@@ -74,23 +73,15 @@ impl Request {
         ) || message.transaction().is_some()
     }
 
-    /// Whether the gateway may read the payee's account before it sends the request.
+    /// Whether the gateway may have to read the payee's account. `is_known` says that a plain claim needs no read.
     #[inline]
-    #[must_use]
-    pub fn checks_payee(&self) -> bool {
+    pub fn checks_payee(&self, is_known: impl FnOnce(OrderId, AccountId) -> bool) -> bool {
         use v1::request::Command::{ClaimEnvelope, PlaceHold};
         match self {
-            Self::Claim(claim) => claim.checks_receiver,
-            Self::Message(message) => matches!(
-                message.command,
-                Some(
-                    PlaceHold(_)
-                        | ClaimEnvelope(v1::ClaimEnvelopeRequest {
-                            skip_receiver_check: false,
-                            ..
-                        })
-                )
-            ),
+            Self::Claim(claim) => !is_known(claim.order, claim.receiver),
+            Self::Message(message) => {
+                matches!(message.command, Some(PlaceHold(_) | ClaimEnvelope(_)))
+            }
             Self::Transfer(_) | Self::Unknown(_) => false,
         }
     }
@@ -111,18 +102,17 @@ impl Request {
 
 impl ToIntent for Request {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        let (key, command, checks_receiver) = match *self {
+        let (key, command) = match *self {
             Self::Transfer(Transfer { key, debit, credit, amount }) => {
-                (key, Command::Transfer { debit, credit, amount, currency: Currency::CNY }, false)
+                (key, Command::Transfer { debit, credit, amount, currency: Currency::CNY })
             }
-            Self::Claim(Claim { key, order, receiver, checks_receiver }) => {
-                let action = Action::Open { receiver }.encode();
-                (key, Command::Act { order, action }, checks_receiver)
+            Self::Claim(Claim { key, order, receiver }) => {
+                (key, Command::Act { order, action: Action::Open { receiver }.encode() })
             }
             Self::Message(ref message) => return message.to_intent(context),
             Self::Unknown(ref unknown) => return Err(unknown.refusal()),
         };
-        Ok(Intent { checks_receiver, ..convert::intent(key, context.into().tenant, command) })
+        Ok(convert::intent(key, context.into().tenant, command))
     }
 }
 
@@ -147,8 +137,6 @@ mod tags {
     pub(super) const ENVELOPE: u8 = tag(2);
     /// `ClaimEnvelopeRequest.receiver_account`
     pub(super) const RECEIVER: u8 = tag(3);
-    /// `ClaimEnvelopeRequest.skip_receiver_check`, which is true
-    pub(super) const SKIP_CHECK: [u8; 2] = [4 << 3, 1];
 }
 
 impl Transfer {
@@ -175,10 +163,8 @@ impl Claim {
         let claim = part(request, tags::CLAIM).and_then(last)?;
         let (key, rest) = part(claim, tags::KEY)?;
         let (envelope, rest) = part(rest, tags::ENVELOPE)?;
-        let (receiver, rest) = part(rest, tags::RECEIVER)?;
+        let receiver = part(rest, tags::RECEIVER).and_then(last)?;
         Some(Self {
-            checks_receiver: (rest.is_empty() || rest == tags::SKIP_CHECK)
-                .then_some(rest.is_empty())?,
             order: convert::plain_envelope(envelope)?.order(),
             receiver: convert::plain_account(receiver)?,
             key: convert::plain_key(key)?,

@@ -70,7 +70,6 @@ fn crowd(kind: AccountKind, account: &str, stale_ok: bool) -> Vec<u8> {
         idempotency_key: "红包 1".to_owned(),
         name: name.clone(),
         receiver_account: account.to_owned(),
-        skip_receiver_check: stale_ok,
     };
     let requests = vec![v1::Request { command: Some(v1::request::Command::ClaimEnvelope(claim)) }];
     let reads = [

@@ -208,7 +208,6 @@ impl EnvelopeApi<'_> {
             idempotency_key: format!("claim of {receiver}"),
             name: envelope_name(envelope),
             receiver_account: self.intents.account(receiver).to_string(),
-            skip_receiver_check: false,
         };
         let status = match ask::<v1::Posted>(&self.lane, &self.claim, &request).await? {
             Ok(posted) => return Ok(posted.share_minor),

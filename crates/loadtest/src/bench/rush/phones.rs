@@ -127,7 +127,7 @@ impl Phones {
     }
 
     async fn claim(&self, pool: &Pool, Claim { key, envelope, receiver }: &Claim) -> AttemptResult {
-        let json = format!(r#"{{"receiver_account":"{receiver}","skip_receiver_check":true}}"#);
+        let json = format!(r#"{{"receiver_account":"{receiver}"}}"#);
         let call = Call {
             path: &format!("/v1/envelopes/{envelope}:claim"),
             credential: self.credential(self.intents.number(*receiver).unwrap_or_default()),

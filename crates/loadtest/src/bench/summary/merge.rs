@@ -84,6 +84,10 @@ impl Summary {
             Some("a run started its own cluster; give each generator --cluster")
         } else if offset.is_zero() && self.seed == later.seed {
             Some("they have the same start and seed; name each run once")
+        } else if self.node_addresses != later.node_addresses {
+            Some(
+                "their gateways report different nodes; give each generator a gateway of one cluster",
+            )
         } else if shape(self) != shape(later) {
             Some("their workloads, shards or phases differ; give each generator the same flags")
         } else if offset > self.length() {

@@ -58,12 +58,10 @@ impl Wallets {
         let sent = persist(async || self.client.send_envelope(&new).await).await?;
         let envelope = sent.envelope.ok_or(Error::Unreadable("envelope"))?;
 
-        let claims = self.ids.iter().take(SHARES.into()).map(|receiver| {
-            (
-                Request::claim_envelope(envelope, *receiver).skip_receiver_check(),
-                (sender, *receiver, 0),
-            )
-        });
+        let claims =
+            self.ids.iter().take(SHARES.into()).map(|receiver| {
+                (Request::claim_envelope(envelope, *receiver), (sender, *receiver, 0))
+            });
         // The distance changes with each round, so that every pair of wallets takes its turn.
         let distance = (self.rounds % (WALLETS - 1)).saturating_add(1);
         let pairs = self.ids.iter().cycle().zip(self.ids.iter().cycle().skip(distance));

@@ -103,7 +103,11 @@ fn envelopes_and_offers(cli: &mut Recorder) {
     let offer = cli.get("offer", "offer send acc_lin acc_wang 2.00 --currency CNY");
     cli.run(&format!("offer accept {offer} acc_wang"));
     // A share claimed for a closed account becomes unclaimed funds.
-    cli.run(&format!("envelope claim {envelope} acc_gone --skip-receiver-check"));
+    let claim = crate::support::late_claim(&envelope, "acc_gone").to_string();
+    assert_eq!(
+        crate::support::post(&cli.cluster.http, "/v1/batches", "late", &claim).unwrap().0,
+        200
+    );
     let listed = cli.wait("unclaimed list", |list| any_has(&list["unclaimed"], "name"));
     let name = listed["unclaimed"][0]["name"].as_str().unwrap();
     cli.run(&format!("unclaimed release {name} acc_lin"));

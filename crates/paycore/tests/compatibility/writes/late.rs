@@ -91,7 +91,6 @@ impl Trial {
                 ("keeps", call) => self.moves_nothing(client, call)?,
                 ("claims", amount) => self.claim(client, amount)?,
                 ("binds", payment) => self.bind_card(client, payment)?,
-                (code, call) if code.starts_with('!') => self.fails(client, &code[1..], call)?,
                 _ => drop(self.scene.run(client, step)?),
             }
         }

@@ -128,6 +128,12 @@ impl Scene {
     /// Sends `[VARIABLE[.FIELD] =] CALL [~> TEXT]` as the operator, under a key of its own. With a text, it repeats the call until the
     /// response has it. The variable gets the field that is nearest to that text. A new account becomes a party.
     pub(super) fn run(&mut self, client: &Client, step: &str) -> Result<Value, String> {
+        if let Some((code, call)) = step.strip_prefix('!').and_then(|it| it.split_once(' ')) {
+            return match self.run(client, call) {
+                Err(why) if why.contains(code) => Ok(Value::Null),
+                other => Err(format!("{call} must get {code}: {other:?}")),
+            };
+        }
         self.steps += 1;
         let (variable, step) = step.split_once(" = ").unwrap_or(("", step));
         let (call, awaited) = step.split_once(" ~> ").unwrap_or((step, ""));

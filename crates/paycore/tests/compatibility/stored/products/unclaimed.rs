@@ -4,10 +4,9 @@ use serde_json::{Value, json};
 
 use crate::stored::api::{Api, eventually, text};
 use crate::stored::round::{RoundWriter, StoredRound, cny, shard_of};
-use crate::support::get;
+use crate::support::late_claim;
 
 const SHARE: i64 = 250;
-const SKIP_CHECK: &str = "skip_receiver_check";
 
 pub(super) fn fill(round: &mut RoundWriter<'_>) {
     let sender = round.open("unclaimed sender", 1, 3 * SHARE);
@@ -37,12 +36,7 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
 
 /// Claims a share that cannot be credited. Returns the order that keeps it.
 fn claim(round: &mut RoundWriter<'_>, envelope: &str, receiver: &str) -> String {
-    let mut body = json!({ "receiver_account": receiver });
-    // A release that is being recorded may not know the field.
-    if get(&round.deployment.cluster.http, "/openapi.json").unwrap().1.contains(SKIP_CHECK) {
-        body[SKIP_CHECK] = json!(true);
-    }
-    round.post(&format!("{envelope}:claim"), body);
+    round.post("batches", late_claim(envelope, receiver));
     eventually("the share is unclaimed", || {
         let orders = list(round.api());
         let order = orders.iter().find(|order| order["receiver_account"] == receiver);
