@@ -17,19 +17,19 @@ pub(super) async fn page(
     cluster: &str,
     query: ListQuery,
 ) -> Result<ListPage, NoList> {
-    let ListQuery { restore, gate, after } = query;
+    let ListQuery { restore, loss, after } = query;
     let recovery = Recovery {
         cluster: cluster.to_owned(),
         restore: format!("{restore:016x}"),
-        known_epoch: gate.epoch,
-        unnamed: true,
-        since_ms: gate.since.0,
+        known_epoch: loss.epoch,
+        unnamed: loss.has_unnamed,
+        since_ms: loss.since.0,
         limit: LIST_PAGE_MAX,
         after,
     };
     let RecoveryPage { epoch, complete_since_ms, payments, next } = bank.recover(&recovery).await?;
     let next = next.filter(|next| !next.is_empty());
-    let fault = if epoch <= gate.epoch {
+    let fault = if epoch <= loss.epoch {
         Some("its epoch is not above `known_epoch`")
     } else if payments.len() > LIST_PAGE_MAX {
         Some("it has more than `limit` payments")

@@ -49,6 +49,43 @@ pub struct RecoveryPage {
     pub has_debits: bool,
     /// The day whose file the bank has yet to deliver.
     pub awaited_file: Option<String>,
+    /// The recovered payments that did not reach their payees.
+    pub kept_payments: Vec<KeptPayment>,
+    /// Each listed payment that cannot be booked, with the reason. The bank's cards keep waiting.
+    pub unbookable: Vec<String>,
+    /// Whether the adapter has answered that it refuses the old cluster.
+    pub is_fenced: bool,
+}
+
+/// A recovered card payment whose money has stayed in the wallet, because its payee was missing, paid or expired.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct KeptPayment {
+    /// The payment: `rep_…`.
+    pub reference: String,
+    /// The wallet's tenant.
+    pub tenant: ledger::TenantId,
+    /// The wallet.
+    pub account: ledger::AccountId,
+    /// The name of what it was to pay.
+    pub payee: String,
+    /// The currency.
+    pub currency: Currency,
+    /// The amount, in minor units.
+    pub amount: i64,
+}
+
+impl KeptPayment {
+    fn read(kept: v1::KeptPayment) -> Option<Self> {
+        let v1::KeptPayment { reference, tenant, account, payee, amount } = kept;
+        let (amount, currency) = money(amount.as_ref())?;
+        let (tenant, account) = (ledger::TenantId(tenant), read_account(&account)?);
+        Some(Self { reference, tenant, account, payee, currency, amount })
+    }
+}
+
+fn read_account(name: &str) -> Option<ledger::AccountId> {
+    name.strip_prefix("accounts/")?.parse().ok()
 }
 
 impl SuspenseCase {
@@ -66,8 +103,7 @@ impl SuspenseCase {
         } = case;
         let (amount, currency) = money(amount.as_ref())?;
         let booked_at = time(book_time.as_ref())?;
-        let account = account.strip_prefix("accounts/").and_then(|id| id.parse().ok());
-        let account = account.map(|account| (ledger::TenantId(tenant), account));
+        let account = read_account(&account).map(|account| (ledger::TenantId(tenant), account));
         Some(Self {
             reference,
             bank,
@@ -105,19 +141,21 @@ impl Client {
     ///
     /// # Errors
     /// An [`Error`] if the call is refused or fails.
-    pub async fn open_cards_anyway(&self, bank: &str, reason: &str) -> Result<(), Error> {
+    pub async fn open_cards_anyway(&self, bank: &str, reason: &str) -> Result<RecoveryPage, Error> {
         // An empty reason would ask for a page instead.
         let (bank, open_anyway) =
             (bank.to_owned(), if reason.is_empty() { " " } else { reason }.to_owned());
-        self.recover(v1::RecoverCardsRequest { bank, page_token: String::new(), open_anyway })
-            .await
-            .map(drop)
+        self.recover(v1::RecoverCardsRequest { bank, page_token: String::new(), open_anyway }).await
     }
 
     async fn recover(&self, request: v1::RecoverCardsRequest) -> Result<RecoveryPage, Error> {
         let page = self.read(request).await?;
         let cases = page.cases.into_iter().map(SuspenseCase::read).collect::<Option<_>>();
+        let kept = page.kept_payments.into_iter().map(KeptPayment::read).collect::<Option<_>>();
         Ok(RecoveryPage {
+            kept_payments: kept.ok_or(Error::Unreadable("payment"))?,
+            unbookable: page.unbookable,
+            is_fenced: page.is_fenced,
             waiting_banks: page.waiting_banks,
             recovered: page.recovered,
             without_note: page.without_note,

@@ -4,7 +4,7 @@
 use std::fmt::Debug;
 
 use futures::future::BoxFuture;
-use ledger::directory::CardGate;
+use ledger::directory::Loss;
 use ledger::{Currency, Key, OrderId, Time};
 use products::BusinessDate;
 use products::customer::{BankVerdict, Bill, CardFunding, CheckId};
@@ -100,7 +100,7 @@ pub enum BankSaid<T> {
 pub struct ListQuery {
     /// See [`ledger::Directory::restore`].
     pub restore: u64,
-    pub gate: CardGate,
+    pub loss: Loss,
     /// The previous page's `next`.
     pub after: Option<String>,
 }

@@ -154,11 +154,7 @@ pub fn restore_node(
 /// Writes the records that every shard must have before its first entry.
 fn begin_meta(meta: &mut Ledger, id: RestoreId, raise: Option<&Raise>) {
     if let Some(Raise { at, banks }) = raise {
-        let at = meta.now().max(*at);
-        meta.raise_restored(Raise::RULES, at);
-        banks
-            .iter()
-            .for_each(|(bank, is_configured)| meta.shut_card_gate(*bank, *is_configured, at));
+        meta.shut_card_gates(banks.clone(), meta.now().max(*at));
     }
     meta.mark_restore(id.number());
 }

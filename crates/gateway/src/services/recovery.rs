@@ -5,8 +5,9 @@
 
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::directory::{CardGate, GateState, Name};
-use ledger::{Command, Directory, RETENTION_MS, TenantId, Time};
+use ledger::{Command, Directory, Order, TenantId, Time};
 use products::BusinessDate;
+use products::repayment::Kind;
 use runtime::{Instant, timeout_at};
 use tonic::Status;
 use wire::audit_log::REASON_BYTES_MAX;
@@ -22,13 +23,16 @@ use crate::reads::ReadOptions;
 /// The payments of a page that are booked at a time.
 const AT_ONCE: usize = 128;
 
+/// Begins the token of every page after one with a payment that cannot be booked.
+const BLOCKED: &str = "blocked.";
+
 /// Where a recovery goes on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Place {
     /// After this cursor of the adapter.
     List(Pass, Option<String>),
-    /// After this reference.
-    File(BusinessDate, String),
+    /// After this reference. The files stand in for the whole list, or for its start.
+    File { date: BusinessDate, after: String, follows_list: bool },
 }
 
 impl Place {
@@ -38,7 +42,12 @@ impl Place {
         Some(match stage {
             "" | "income" => Self::List(Pass::Income, cursor),
             "payouts" => Self::List(Pass::Payouts, cursor),
-            date => Self::File(date.parse().ok()?, after.to_owned()),
+            "files" | "rest" => {
+                let (date, after) = after.split_once('.')?;
+                let (date, after) = (date.parse().ok()?, after.to_owned());
+                Self::File { date, after, follows_list: stage == "rest" }
+            }
+            _ => return None,
         })
     }
 
@@ -48,7 +57,8 @@ impl Place {
             Self::List(Pass::Payouts, after) => {
                 format!("payouts.{}", after.as_deref().unwrap_or(""))
             }
-            Self::File(date, after) => format!("{date}.{after}"),
+            Self::File { date, after, follows_list: false } => format!("files.{date}.{after}"),
+            Self::File { date, after, follows_list: true } => format!("rest.{date}.{after}"),
         }
     }
 }
@@ -61,6 +71,8 @@ struct Page<'a> {
     bank: KnownBank,
     gate: CardGate,
     deadline: Instant,
+    /// Whether this run has met a payment that cannot be booked.
+    is_blocked: bool,
     report: v1::RecoverCardsResponse,
 }
 
@@ -72,16 +84,18 @@ impl Api {
         deadline: Instant,
     ) -> Result<v1::RecoverCardsResponse, Status> {
         grant.check_operates().map_err(refused)?;
-        let place =
-            Place::read(&asked.page_token).ok_or_else(|| refused(Refusal::PageTokenInvalid))?;
+        let token = asked.page_token.strip_prefix(BLOCKED);
+        let (is_blocked, token) = (token.is_some(), token.unwrap_or(&asked.page_token));
+        let place = Place::read(token).ok_or_else(|| refused(Refusal::PageTokenInvalid))?;
         self.follower.look(deadline).await?;
         let (directory, mut report) = (self.follower.known(), v1::RecoverCardsResponse::default());
         if !(asked.bank.is_empty() && asked.open_anyway.is_empty()) {
             let bank = self.banks.known("bank", &asked.bank).map_err(refused)?;
             let now = self.now(deadline).await?;
-            if let Some(gate) = directory.card_gate(bank.number).filter(|it| is_unbooked(it, now)) {
+            if let Some(gate) = directory.card_gate(bank.number).filter(|it| it.is_unbooked(now)) {
+                let (api, directory) = (self, &*directory);
                 let mut page =
-                    Page { api: self, grant, directory: &directory, bank, gate, deadline, report };
+                    Page { api, grant, directory, bank, gate, deadline, is_blocked, report };
                 match asked.open_anyway.as_str() {
                     "" => page.book(place).await?,
                     reason => page.force(reason).await?,
@@ -100,24 +114,24 @@ impl Api {
     }
 }
 
-/// A gate that was forced open can still be booked, while the ledger would recognise the payments that it has.
-fn is_unbooked(gate: &CardGate, now: Time) -> bool {
-    match gate.state {
-        GateState::Shut | GateState::Dropped => true,
-        GateState::Forced(_) => now < gate.since.plus_ms(RETENTION_MS / 2),
-        GateState::Opened(_) => false,
-    }
-}
-
 impl Page<'_> {
     async fn book(&mut self, place: Place) -> Result<(), Status> {
         let next = match place {
             Place::List(pass, after) => self.book_list(pass, after).await?,
-            Place::File(date, after) => self.book_file(date, after).await?,
+            Place::File { date, after, follows_list } => {
+                self.book_file(date, after, follows_list).await?
+            }
         };
         self.report.has_debits = !matches!(next, Some(Place::List(Pass::Income, _)));
-        self.report.next_page_token = next.as_ref().map(Place::token).unwrap_or_default();
+        let mark = if self.is_blocked { BLOCKED } else { "" };
+        self.report.next_page_token =
+            next.map(|next| format!("{mark}{}", next.token())).unwrap_or_default();
         Ok(())
+    }
+
+    fn first_file(&self, follows_list: bool) -> Place {
+        let date = BusinessDate::at(self.gate.loss.since);
+        Place::File { date, after: String::new(), follows_list }
     }
 
     async fn book_list(
@@ -125,18 +139,19 @@ impl Page<'_> {
         pass: Pass,
         after: Option<String>,
     ) -> Result<Option<Place>, Status> {
-        let files = Place::File(BusinessDate::at(self.gate.since), String::new());
-        let Some(mut page) = self.list(after).await? else { return Ok(Some(files)) };
+        let has_list = pass == Pass::Payouts || after.is_some();
+        let Some(mut page) = self.list(after, has_list).await? else {
+            return Ok(Some(self.first_file(false)));
+        };
         page.payments.retain(|payment| payment.pass() == pass);
         self.book_payments(&page.payments).await?;
         Ok(match (page.next, pass) {
             (Some(next), _) => Some(Place::List(pass, Some(next))),
             (None, Pass::Income) => Some(Place::List(Pass::Payouts, None)),
-            (None, Pass::Payouts) if page.complete_since > self.gate.since => Some(files),
-            (None, Pass::Payouts) => {
-                self.open(page.epoch, None).await?;
-                None
+            (None, Pass::Payouts) if page.complete_since > self.gate.loss.since => {
+                Some(self.first_file(true))
             }
+            (None, Pass::Payouts) => self.finish(page.epoch).await?,
         })
     }
 
@@ -145,89 +160,140 @@ impl Page<'_> {
         &mut self,
         date: BusinessDate,
         after: String,
+        follows_list: bool,
     ) -> Result<Option<Place>, Status> {
-        let (epoch, asked_until) = match self.list(None).await? {
-            Some(page) => (page.epoch, page.complete_since),
+        let since = self.gate.loss.since;
+        let (epoch, asked_until) = match self.list(None, follows_list).await? {
+            Some(page) if follows_list && page.complete_since > since => {
+                (page.epoch, page.complete_since)
+            }
+            Some(_) => return Ok(Some(Place::List(Pass::Income, None))),
             None => (self.gate.epoch, self.gate.restored_at),
         };
         let (end, next_day) = (asked_until.plus_ms(self.bank.window_ms.into()), date.plus_days(1));
-        let file =
-            timeout_at(self.deadline, self.api.card_banks()?.file(self.bank.number, date, after));
-        let file = file.await.map_err(|_| silent("its daily file is still being read"))?;
-        let Some(file) = file.filter(|file| file.through >= end.min(next_day.start())) else {
-            self.report.awaited_file = date.to_string();
+        // A payment from a file can never use its note. So none is booked while the adapter may yet come up with a list.
+        let is_first = date == BusinessDate::at(since) && after.is_empty();
+        let last_day = BusinessDate::at(end.minus_ms(1));
+        if is_first && self.file(last_day, String::new(), end).await?.is_none() {
             return Ok(None);
-        };
-        self.book_payments(&file.payments).await?;
-        if let Some(last) = file.payments.get(LIST_PAGE_MAX - 1) {
-            return Ok(Some(Place::File(date, last.reference.clone())));
+        }
+        let Some(payments) = self.file(date, after, end).await? else { return Ok(None) };
+        self.book_payments(&payments).await?;
+        if let Some(last) = payments.get(LIST_PAGE_MAX - 1) {
+            return Ok(Some(Place::File { date, after: last.reference.clone(), follows_list }));
         }
         if next_day.start() < end {
-            return Ok(Some(Place::File(next_day, String::new())));
+            return Ok(Some(Place::File { date: next_day, after: String::new(), follows_list }));
         }
-        self.open(epoch, None).await.map(|()| None)
+        self.finish(epoch).await
     }
 
-    /// `None` if the adapter has no list.
-    async fn list(&self, after: Option<String>) -> Result<Option<ListPage>, Status> {
+    /// A page of a day's file, unless that is not yet complete up to `end`.
+    async fn file(
+        &mut self,
+        date: BusinessDate,
+        after: String,
+        end: Time,
+    ) -> Result<Option<Vec<ListedPayment>>, Status> {
+        let file = self.api.card_banks()?.file(self.bank.number, date, after);
+        let file = timeout_at(self.deadline, file).await;
+        let file = file.map_err(|_| silent("its daily file is still being read"))?;
+        let file = file.filter(|file| file.through >= end.min(date.plus_days(1).start()));
+        if file.is_none() {
+            self.report.awaited_file = date.to_string();
+        }
+        Ok(file.map(|file| file.payments))
+    }
+
+    /// `None` if the adapter has no list. That is not believed of one that is known to have it.
+    async fn list(
+        &mut self,
+        after: Option<String>,
+        has_list: bool,
+    ) -> Result<Option<ListPage>, Status> {
         let banks = self.api.card_banks().map_err(|_| {
             refused(Refusal::field("bank", "cannot be asked, because a drill calls no bank"))
         })?;
-        // A gate that was forced open may have this restore's epoch already.
-        let is_forced = matches!(self.gate.state, GateState::Forced(_));
-        let gate =
-            CardGate { epoch: self.gate.epoch.saturating_sub(is_forced.into()), ..self.gate };
-        let query = ListQuery { restore: self.directory.restore(), gate, after };
+        let query = ListQuery { restore: self.directory.restore(), loss: self.gate.loss, after };
         let listed = timeout_at(self.deadline, banks.list(self.bank.number, query)).await;
-        match listed.map_err(|_| silent("no response before the deadline"))? {
-            Ok(page) => Ok(Some(page)),
-            Err(NoList::Unsupported) => Ok(None),
-            Err(NoList::Silent(why)) => Err(silent(&why)),
-            Err(NoList::Fenced) => Err(refused(Refusal::field(
-                "bank",
-                "has fenced this cluster, because a later restore has taken over; stop this one, or restore again",
-            ))),
+        let page = match listed.map_err(|_| silent("no response before the deadline"))? {
+            Ok(page) => page,
+            Err(NoList::Unsupported) if has_list || self.gate.epoch > 0 => {
+                return Err(silent("it has stopped serving /recoveries"));
+            }
+            Err(NoList::Unsupported) => return Ok(None),
+            Err(NoList::Silent(why)) => return Err(silent(&why)),
+            Err(NoList::Fenced) => {
+                let why = "has fenced this cluster, because a later restore has taken over; stop this one, or restore again";
+                return Err(refused(Refusal::field("bank", why)));
+            }
+        };
+        self.report.is_fenced = true;
+        // Cards that were opened anyway are in use, and would be refused under their old epoch.
+        if matches!(self.gate.state, GateState::Forced(_)) && page.epoch > self.gate.epoch {
+            self.open(page.epoch, Some("the adapter has given a new epoch")).await?;
         }
+        Ok(Some(page))
     }
 
     async fn book_payments(&mut self, payments: &[ListedPayment]) -> Result<(), Status> {
         let bookings: Vec<_> = payments.iter().map(|payment| self.book_payment(payment)).collect();
         let all: Vec<_> = stream::iter(bookings).buffered(AT_ONCE).try_collect().await?;
-        for (booked, case) in all {
-            let v1::RecoverCardsResponse { recovered, without_note, cases, .. } = &mut self.report;
-            *recovered = recovered.saturating_add(matches!(booked, Booked::Recovered(..)).into());
-            *without_note =
-                without_note.saturating_add(matches!(booked, Booked::Unnoted(_)).into());
-            cases.extend(case);
+        let report = &mut self.report;
+        for ((booked, order), listed) in all.into_iter().zip(payments) {
+            match booked {
+                Booked::Nothing => {}
+                Booked::Recovered(..) => report.recovered = report.recovered.saturating_add(1),
+                Booked::Unnoted(_) => report.without_note = report.without_note.saturating_add(1),
+                Booked::Rejected(why) => {
+                    report.unbookable.push(format!("{}: {why}", listed.reference));
+                    self.is_blocked = true;
+                }
+            }
+            if let Some(order) = order {
+                report.cases.extend(convert::recovered_case(&order, &self.api.banks));
+                report.kept_payments.extend(convert::kept_payment(&order));
+            }
         }
         Ok(())
     }
 
+    /// Returns the payment's order, if the operator may have to hear of it.
     async fn book_payment(
         &self,
         listed: &ListedPayment,
-    ) -> Result<(Booked, Option<v1::SuspenseCase>), Status> {
+    ) -> Result<(Booked, Option<Order>), Status> {
         let Self { api, grant, directory, deadline, .. } = *self;
         let submit = move |request: ledger::Request| async move {
             let is_action = matches!(request.command, Command::Act { .. });
-            let intent = Intent::from(request);
+            let intent = Intent { request, made: None, payer: None };
             let intent = if is_action { grant.attribute(intent) } else { intent };
             api.writer.ask(intent, deadline.into()).await.map(|(_, answer)| answer.outcome)
         };
         let booked = convert::recover_payment(listed, self.bank.number, directory, submit).await?;
         let (tenant, order) = match booked {
-            Booked::Recovered(tenant, order) if listed.pass() == Pass::Payouts => (tenant, order),
+            Booked::Recovered(tenant, order, kind)
+                if listed.pass() == Pass::Payouts || kind == Kind::Payment =>
+            {
+                (tenant, order)
+            }
             Booked::Unnoted(Some(order)) => (TenantId(0), order),
-            Booked::Nothing | Booked::Recovered(..) | Booked::Unnoted(None) => {
+            Booked::Nothing
+            | Booked::Recovered(..)
+            | Booked::Unnoted(None)
+            | Booked::Rejected(_) => {
                 return Ok((booked, None));
             }
-            Booked::Rejected(why) => {
-                let why = format!("lists {}, which cannot be booked: {why}", listed.reference);
-                return Err(refused(Refusal::field("bank", why)));
-            }
         };
-        let order = api.reads.own_order(tenant, order, ReadOptions::fresh(deadline)).await?;
-        Ok((booked, order.and_then(|order| convert::recovered_case(&order, &api.banks))))
+        Ok((booked, api.reads.own_order(tenant, order, ReadOptions::fresh(deadline)).await?))
+    }
+
+    /// Ends the run.
+    async fn finish(&self, epoch: u64) -> Result<Option<Place>, Status> {
+        if !self.is_blocked {
+            self.open(epoch, None).await?;
+        }
+        Ok(None)
     }
 
     /// The old cluster is fenced all the same, if the adapter answers.
@@ -239,7 +305,7 @@ impl Page<'_> {
             let why = "is not a reason; write one line of at most 256 bytes";
             return Err(refused(Refusal::field("open_anyway", why)));
         }
-        let page = match self.list(None).await {
+        let page = match self.list(None, false).await {
             Err(why) if why.code() == tonic::Code::Unavailable => None,
             listed => listed?,
         };

@@ -55,8 +55,8 @@ pub trait Guard {
 
     fn has_password(&self, record: &Order) -> bool;
 
-    /// Whether the record has bound the card with this token.
-    fn has_card(&self, record: &Order, bank: u16, token: &str) -> bool;
+    /// Whether the record has bound the card with this token, and for a debit, as its own.
+    fn has_card(&self, record: &Order, card: (u16, &str), is_debit: bool) -> bool;
 
     /// Whether the record has something that only a person's account has.
     fn is_personal(&self, record: &Order) -> bool;
@@ -202,11 +202,11 @@ impl Directory {
 impl<'a> Present<'a> {
     /// The account of a slot that has a card, if exactly one has. It reads every record of the slot, and so is only for recovery.
     #[must_use]
-    pub fn card_holder(self, slot: Slot, bank: u16, token: &str) -> Option<&'a Account> {
+    pub fn card_holder(self, slot: Slot, card: (u16, &str), is_debit: bool) -> Option<&'a Account> {
         let accounts = self.ledger.orders.with_records().filter(|id| id.slot() == slot);
         let mut holders = accounts.filter_map(|id| self.account(id)).filter(|account| {
             let record = self.ledger.record_of(account);
-            record.is_some_and(|(guard, record)| guard.has_card(&record, bank, token))
+            record.is_some_and(|(guard, record)| guard.has_card(&record, card, is_debit))
         });
         holders.next().filter(|_| holders.next().is_none())
     }

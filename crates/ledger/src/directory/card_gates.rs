@@ -3,11 +3,12 @@
 //!
 //! Invariant: only a restore shuts a gate, and no clock opens one.
 
-use crate::directory::{CardGate, Directory, GateState};
+use crate::directory::{CardGate, Directory, GateState, Loss};
 use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::date::DAY_MS;
 use crate::model::id::Time;
+use crate::model::key::RETENTION_MS;
 use crate::privacy::Secret;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
@@ -27,6 +28,12 @@ impl Directory {
     #[must_use]
     pub fn is_gate_shut(&self, bank: u16) -> bool {
         self.card_gate(bank).is_some_and(|gate| gate.opened_at().is_none())
+    }
+
+    /// Whether the gate is shut and a recovery can open it, which it cannot for a bank that the topology has dropped.
+    #[must_use]
+    pub fn awaits_recovery(&self, bank: u16) -> bool {
+        self.card_gate(bank).is_some_and(|gate| gate.state == GateState::Shut)
     }
 
     #[inline]
@@ -56,27 +63,45 @@ impl Directory {
             return Err(Rejection::InvalidCommand);
         };
         let is_opening = new.opened_at().is_some()
-            && (new.since, new.restored_at) == (old.since, old.restored_at)
+            && (new.loss, new.restored_at) == (old.loss, old.restored_at)
             && new.epoch >= old.epoch;
         if is_opening { Ok(()) } else { Err(Rejection::InvalidCommand) }
     }
 }
 
-impl Ledger {
-    /// Shuts a bank's gate in the meta group of a backup. A gate that is still shut keeps the start of its loss.
-    pub fn shut_card_gate(&mut self, bank: u16, is_configured: bool, restored_at: Time) {
-        if !self.has(Feature::CardRecovery) {
-            return;
+impl CardGate {
+    /// A gate that was forced open can still be booked, while the ledger would recognise the payments that it has.
+    #[must_use]
+    pub fn is_unbooked(&self, now: Time) -> bool {
+        match self.state {
+            GateState::Shut | GateState::Dropped => true,
+            GateState::Forced(_) => now < self.loss.since.plus_ms(RETENTION_MS / 2),
+            GateState::Opened(_) => false,
         }
-        let before = self.directory.card_gate(bank);
-        let shut = before.filter(|gate| gate.opened_at().is_none());
-        let gate = CardGate {
-            epoch: before.map_or(0, |gate| gate.epoch),
-            since: shut.map_or_else(|| self.heard_by_all(), |gate| gate.since),
-            restored_at,
-            state: if is_configured { GateState::Shut } else { GateState::Dropped },
-        };
-        self.write_record(&Name::CardGate(bank), &Record::CardGate(gate));
+    }
+}
+
+impl Ledger {
+    /// Raises the meta group of a backup to [`Feature::CardRecovery`], and shuts the gates. Each bank comes with whether the topology
+    /// still has it. An earlier loss that is not booked yet stays part of this one.
+    pub fn shut_card_gates(
+        &mut self,
+        banks: impl IntoIterator<Item = (u16, bool)>,
+        restored_at: Time,
+    ) {
+        let has_unnamed = !self.has(Feature::CardRecovery);
+        self.raise_restored(Feature::CardRecovery, restored_at);
+        for (bank, is_configured) in banks {
+            let before = self.directory.card_gate(bank);
+            let epoch = before.map_or(0, |gate| gate.epoch);
+            let loss = before.filter(|gate| gate.is_unbooked(restored_at)).map_or_else(
+                || Loss { since: self.heard_by_all(), epoch, has_unnamed },
+                |gate| gate.loss,
+            );
+            let state = if is_configured { GateState::Shut } else { GateState::Dropped };
+            let gate = CardGate { epoch, loss, restored_at, state };
+            self.write_record(&Name::CardGate(bank), &Record::CardGate(gate));
+        }
     }
 
     /// The last heartbeat that every shard has acknowledged. A backup is a consistent cut, so it has each shard at least up to then.

@@ -40,7 +40,7 @@ mod state;
 pub use crate::feature::LEVEL_NEXT;
 pub use crate::feature::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX};
 pub use crate::protocol::directory::{
-    ADDRESS_BYTES_MAX, ApiKeyRecord, CardGate, ERASED_TRAIL, GateState, MEMBERS_MAX,
+    ADDRESS_BYTES_MAX, ApiKeyRecord, CardGate, ERASED_TRAIL, GateState, Loss, MEMBERS_MAX,
     NAME_BYTES_MAX, Name, NodeRecord, Placement, Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX,
     TenantRecord, is_name,
 };

@@ -55,7 +55,7 @@ impl Ledger {
     }
 
     /// Raises the meta group to a feature's level at the time of the restore, unless it has the feature.
-    pub fn raise_restored(&mut self, feature: Feature, at: Time) {
+    pub(super) fn raise_restored(&mut self, feature: Feature, at: Time) {
         if !self.has(feature) {
             let record = Record::Level(feature.level());
             self.open_census(&Name::Level, &record);

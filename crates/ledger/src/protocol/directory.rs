@@ -139,10 +139,20 @@ pub enum Record {
 pub struct CardGate {
     /// The epoch that the bank's adapter gave when the gate was last opened. Payments carry it.
     pub epoch: u64,
-    /// Every shard has all that it did before this log time.
-    pub since: Time,
+    pub loss: Loss,
     pub restored_at: Time,
     pub state: GateState,
+}
+
+/// Which of a bank's payments a restore may have lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Loss {
+    /// Every shard has all that it did before this log time.
+    pub since: Time,
+    /// The backup's epoch. All payments of later ones are lost.
+    pub epoch: u64,
+    /// Whether a release that names no cluster to the bank may have made some.
+    pub has_unnamed: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]

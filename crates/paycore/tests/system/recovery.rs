@@ -195,7 +195,7 @@ fn a_gate_that_was_opened_anyway_is_audited_and_can_still_be_booked() {
     let new = site.restore("");
     assert_refused(&new, RECOVER, "BANK_SILENT");
     let report = new.json("repayment recover --bank sim --open-anyway adapter-is-down");
-    assert_eq!(report["waiting"], json!([]));
+    assert_eq!((&report["waiting"], &report["banks"][0]["fenced"]), (&json!([]), &json!(false)));
     assert!(new.json("audit log").to_string().contains("adapter-is-down"));
 
     site.bank = Some(BankSim::start(&site.old, &site.address, ""));

@@ -58,9 +58,11 @@ impl Guard for WalletGuard {
     }
 
     /// Most records are spared the decoding.
-    fn has_card(&self, record: &Order, bank: u16, token: &str) -> bool {
+    fn has_card(&self, record: &Order, (bank, token): (u16, &str), is_debit: bool) -> bool {
         record.body.windows(token.len().max(1)).any(|bytes| bytes == token.as_bytes())
-            && Body::of(record).cards.iter().any(|card| card.bank == bank && card.token == token)
+            && Body::of(record).cards.iter().any(|card| {
+                card.bank == bank && card.token == token && !(is_debit && card.is_others)
+            })
     }
 
     fn has_password(&self, record: &Order) -> bool {

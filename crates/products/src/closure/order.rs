@@ -7,8 +7,9 @@ use ledger::{
 
 use super::action::{Action, Terms};
 use crate::event::closure::ClosureEvent;
+use crate::message::recovery::case_to_pay;
 use crate::model::closure::{Body, Cause};
-use crate::model::ids::{Wallet, clearing_id};
+use crate::model::ids::Wallet;
 
 pub(crate) struct Closures;
 
@@ -59,13 +60,10 @@ impl Product for Closures {
                     .closed()
                     .report(left.and_then(|it| ClosureEvent::Unclaimed(it).to(account))))
             }
-            // The sender is a payout of this wallet that a restore has lost.
-            Trigger::Received { from, message: [] }
-                if from.kind() == Some(AccountKind::Repayment) =>
-            {
-                closure()?.pay_case(clearing_id(from))
-            }
             Trigger::Received { from, message } if from.kind() == Some(AccountKind::Repayment) => {
+                if let Some(case) = case_to_pay(message) {
+                    return closure()?.pay_case(case);
+                }
                 let (amount, card) =
                     codec::get_hot(message).map_err(|_| Rejection::InvalidCommand)?;
                 Ok(closure()?.refund_card(from, amount, card))

@@ -19,7 +19,7 @@ use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
 use crate::model::ids::record_id;
 use crate::model::rate::Fee;
-use crate::repayment::{Bank, BankCard, Repeat, check_repeat};
+use crate::repayment::{ANY_AMOUNT, Bank, BankCard, Repeat, check_repeat};
 use crate::risk::{Kind, Source};
 use crate::tables::{Cards, Payments};
 
@@ -71,7 +71,8 @@ impl CreditUse {
         }
     }
 
-    /// The price of a repayment grows with its interest, so a lost one may have been up to a tenth smaller.
+    /// The price of a repayment grows with its interest, so a lost one may have been up to a tenth smaller. Any debit may have
+    /// paid what autopay would.
     fn repeat_of(self, account: AccountId, card: &BankCard, amount: Amount) -> Repeat<'_> {
         let (minor, is_scheduled) = (amount.minor(), matches!(self, Self::Autopay(_)));
         let (side, least) = if matches!(self, Self::Draw(..)) {
@@ -79,7 +80,8 @@ impl CreditUse {
         } else {
             (Bank::Payers, minor.saturating_sub(minor / 10))
         };
-        Repeat { account, card, side, amounts: least..=minor, is_scheduled }
+        let amounts = if is_scheduled { ANY_AMOUNT } else { least..=minor };
+        Repeat { account, card, side, amounts, is_scheduled }
     }
 
     const fn way(self) -> Way {

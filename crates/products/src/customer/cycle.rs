@@ -68,12 +68,13 @@ impl Body {
         self.skip_repaid_month(card);
     }
 
-    /// Records that the lost cluster has created a cycle's repayment. The autopay may have to be set again yet.
+    /// Records that the lost cluster has created a cycle's repayment. The autopay may have to be set again yet. The cycle
+    /// gets no more attempts, because an earlier one may still be open here.
     pub(super) fn repaid_in_lost_cycle(&mut self, Attempt { card, began, .. }: Attempt) {
         if self.cycle(card).is_some_and(|cycle| cycle.began > began) {
             return;
         }
-        self.keep(Cycle { card, began, is_repaid: true, declines: 0 });
+        self.keep(Cycle { card, began, is_repaid: true, declines: DECLINES_MAX });
         if let Some(autopay) = self.autopay(card)
             && (autopay.next <= began
                 || autopay.tries > 0
@@ -83,6 +84,11 @@ impl Body {
             *autopay = autopay.ended(End::Repaid, began);
         }
         self.skip_repaid_month(card);
+    }
+
+    /// Whether the lost cluster has made another attempt of this one's cycle.
+    pub(super) fn is_replaced(&self, Attempt { card, began, .. }: Attempt) -> bool {
+        self.cycles.contains(&Cycle { card, began, is_repaid: true, declines: DECLINES_MAX })
     }
 
     /// Moves a card's next autopay past the month that has already been repaid.

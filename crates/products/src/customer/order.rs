@@ -127,7 +127,7 @@ impl Product for Customers {
                 Ok(hear_of_payment(order, said, present))
             }
             Trigger::Spent { note, refused } => {
-                Ok(ended(Body::of(order), note, refused.is_none(), now))
+                Ok(ended(Body::of(order), note, refused.is_none(), false, now))
             }
             Trigger::Due => Ok(on_deadline(Body::of(order), order, present)),
             Trigger::Refused(_) => {
@@ -409,17 +409,18 @@ fn hear_of_payment(order: &Order, said: Ended, present: Present<'_>) -> Step {
         return body.start_lost(&note);
     }
     let rest = is_kept.then(|| body.count_kept(&note, order, present)).flatten();
-    let mut step = ended(body, &rest.unwrap_or(note), has_moved, present.now);
+    let mut step = ended(body, &rest.unwrap_or(note), has_moved, lost.is_some(), present.now);
     // No service order is waiting for a payment that was lost.
     step.effects.retain(|effect| lost.is_none() || !matches!(effect, Effect::Send(..)));
     step
 }
 
 /// Handles the end of one of the customer's payments or repayments.
-fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
+fn ended(mut body: Body, note: &[u8], has_moved: bool, is_lost: bool, now: Time) -> Step {
     let Some(counted) = Counted::read(note) else { return body.step() };
     body.end_counted(&counted, has_moved);
-    let declined = counted.origin.attempt.filter(|_| !has_moved);
+    let declined =
+        counted.origin.attempt.filter(|it| !has_moved && (is_lost || !body.is_replaced(*it)));
     let event = declined.and_then(|attempt| body.declined(attempt, now));
     let planned = counted.origin.entry().and_then(|entry| body.end_entry(entry, has_moved));
     let not_paid = services::not_paid(&counted).filter(|_| !has_moved);

@@ -13,7 +13,7 @@ impl Body {
     /// The step of a record whose schedules wait for a gate.
     pub(super) fn wait_for_gates(&self, present: Present<'_>) -> Option<Step> {
         let Present { now, directory, .. } = present;
-        let is_shut = self.cards.iter().any(|card| directory.is_gate_shut(card.bank));
+        let is_shut = self.cards.iter().any(|card| directory.awaits_recovery(card.bank));
         is_shut.then(|| Step::wait(next_look(directory, now)))
     }
 

@@ -25,3 +25,16 @@ impl ToPayment {
         codec::get_hot(bytes).map_err(|_| Rejection::InvalidCommand)
     }
 }
+
+/// Asks a closure to cover a case of its wallet. A payment's other message to a closure begins with an amount, which is never zero.
+pub(crate) fn pay_case(closure: OrderId, case: OrderId) -> Effect {
+    let mut bytes = Vec::with_capacity(24);
+    codec::put_hot(&(0_u64, case), &mut bytes);
+    Effect::Send(closure, bytes)
+}
+
+/// The case that [`pay_case`] has named.
+pub(crate) fn case_to_pay(bytes: &[u8]) -> Option<OrderId> {
+    let (zero, case): (u64, OrderId) = codec::get_hot(bytes).ok()?;
+    (zero == 0).then_some(case)
+}

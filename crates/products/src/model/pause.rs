@@ -36,8 +36,8 @@ impl DebtPause {
     pub(crate) fn of(directory: &Directory, now: Time) -> Option<Self> {
         let gates = || directory.card_gates().map(|(_, gate)| gate);
         let shut = gates().filter(|gate| gate.state == GateState::Shut);
-        if let Some(CardGate { since, restored_at, .. }) = shut.min_by_key(|gate| gate.since) {
-            let (date, restored_on) = (BusinessDate::at(since), BusinessDate::at(restored_at));
+        if let Some(CardGate { loss, restored_at, .. }) = shut.min_by_key(|gate| gate.loss.since) {
+            let (date, restored_on) = (BusinessDate::at(loss.since), BusinessDate::at(restored_at));
             return Some(Self {
                 date,
                 restored_on,

@@ -598,7 +598,7 @@ fn pay(order: &Order, payer: AccountId, amount: Amount, now: Time) -> Result<Ste
     if body.terms.kind == Kind::Clearing {
         return suspense::collect(order, payer, amount, now);
     }
-    let is_waiting = body.course.is_none() && now < body.until;
+    let is_waiting = body.course.is_none() && now < body.until && !body.recovery.is_doubt;
     let is_returned = body.terms.kind == Kind::Refund && OrderId::of_payee(payer).is_some();
     let is_payer = payer == body.terms.account
         || is_returned

@@ -18,18 +18,18 @@
 use bincode::{Decode, Encode};
 use ledger::{
     Account, AccountId, AccountKind, Amount, Clearing, Draw, Effect, Movement, Order, OrderId,
-    Payout, Present, Purpose, Rejection, Spending, Step, Successor, TenantId, Time, TransferId,
-    Trigger,
+    Payout, Present, Purpose, RETENTION_MS, Rejection, Spending, Step, Successor, TenantId, Time,
+    TransferId, Trigger,
 };
 
 use super::course::{Bank, Course, Goal};
 use super::note::Note;
 use super::order::{Body, Ended, Terms, encode, hear_in, not_paid};
-use super::{credit, suspense};
+use super::{credit, suspense, unnoted};
 use crate::bank::{Fate, Word};
 use crate::event::repayment::{Kind, State};
 use crate::message::credit::Message;
-use crate::message::recovery::ToPayment;
+use crate::message::recovery::{ToPayment, pay_case};
 use crate::model::ids::{Wallet, clearing_id, is_service_order};
 use crate::model::pause::next_look;
 use crate::tables::tariff::Funding;
@@ -127,8 +127,9 @@ pub(crate) fn is_approved_by_bank(order: &Order) -> bool {
 /// Begins to book what the bank says of one side of a payment.
 ///
 /// # Errors
-/// [`Rejection::OrderExists`] if the cluster has the payment, which still hears the word. [`Rejection::PaymentDeclined`] if it
-/// is lost, but has moved no money.
+/// [`Rejection::OrderExists`] if the cluster has the payment, which still hears the word, or may have had and forgotten it.
+/// [`Rejection::OrderNotPayable`] if its other side was booked without the note. [`Rejection::PaymentDeclined`] if it is lost, but has
+/// moved no money.
 pub(super) fn recover(
     order: &Order,
     note: Note,
@@ -149,13 +150,16 @@ pub(super) fn recover(
         let is_settled = payment.is_some_and(|payment| payment.fate() != Fate::Open);
         let is_other = body.course.is_none() && body.terms != terms;
         if order.ended_at.is_some() || body.recovery.booking.is_some() || is_settled || is_other {
-            return Err(Rejection::OrderExists);
+            return Err(unnoted::why_taken(&body.terms, side));
         }
         if body.course.is_some() {
             body.recovery.booking = Some(booking);
             let step = body.step(order.due).with(Effect::AnswerLater);
             return Ok(step.with(ToPayment::Continue.to(order.id)));
         }
+    }
+    if made_at.plus_ms(RETENTION_MS) <= present.now {
+        return Err(Rejection::OrderExists);
     }
     if word == Word::Declined && (side == Bank::Payers || terms.from.is_none()) {
         return Err(Rejection::PaymentDeclined);
@@ -190,7 +194,7 @@ pub(super) fn receive(
             return Ok(body.step(order.due).with(Effect::Answer(booking.request, Err(why))));
         }
         if !is_starting {
-            let is_expected = body.recovery.is_lost;
+            let is_expected = body.recovery.must_keep_money();
             return is_expected.then(|| Step::unchanged(order)).ok_or(Rejection::InvalidCommand);
         }
         // Without its line, the money passes through the wallet. A refund whose payment has ended is there already.
@@ -279,10 +283,8 @@ fn fund(
         Effect::MakeUnpaid(AccountKind::Repayment.into(), clearing),
     ];
     if wallet.is_some_and(|it| it.closed) && !awaits_refund {
-        effects.push(Effect::Send(
-            Wallet { tenant: order.tenant, account: payer }.closure(),
-            Vec::new(),
-        ));
+        let closure = Wallet { tenant: order.tenant, account: payer }.closure();
+        effects.push(pay_case(closure, clearing_id(order.id)));
     }
     Ok(effects)
 }
@@ -362,8 +364,8 @@ fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amou
 }
 
 /// The step of a payment whose lost refunds are in suspense. What the merchant repeats clears them, and does not go to the card.
-pub(super) fn pay_claim(body: &Body, arrived: u64, now: Time) -> Option<Step> {
-    let claims = &body.recovery.claims;
+pub(super) fn pay_claim(body: &Body, arrived: u64, present: Present<'_>) -> Option<Step> {
+    let (claims, now) = (&body.recovery.claims, present.now);
     let Some(place) = claims.iter().position(|(_, amount)| amount.minor() <= arrived) else {
         return (!claims.is_empty() && now < body.until).then(|| body.step(body.until));
     };
@@ -371,6 +373,10 @@ pub(super) fn pay_claim(body: &Body, arrived: u64, now: Time) -> Option<Step> {
     let (case, amount) = body.recovery.claims.remove(place);
     body.refunds.handle(amount.minor());
     let (payer, payee) = (body.terms.account, case.payee());
+    if let Some(wallet) = present.account(payer).filter(|it| it.closed) {
+        let closure = Wallet { tenant: wallet.tenant, account: payer }.closure();
+        return Some(body.step(now.plus_ms(1)).with(pay_case(closure, case)));
+    }
     let spending =
         Spending { payer, payee, amount, agreed_at: None, is_collection: false, note: Vec::new() };
     Some(body.step(now.plus_ms(1)).with(Effect::Spend(spending)))

@@ -94,7 +94,7 @@ pub(super) fn on_deadline(id: OrderId, mut body: Body, present: Present<'_>) -> 
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(body.step(due).with(tell_customer(&body, true)));
     }
-    if let Some(step) = recovery::pay_claim(&body, arrived.saturating_sub(handled), now) {
+    if let Some(step) = recovery::pay_claim(&body, arrived.saturating_sub(handled), present) {
         return Some(step);
     }
     let may_be_refunded = may_have_run(body.course?.made_at(), present);

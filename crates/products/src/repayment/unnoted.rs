@@ -10,6 +10,7 @@
 use std::ops::RangeInclusive;
 
 use bincode::{Decode, Encode};
+use ledger::directory::GateState;
 use ledger::{
     Account, AccountId, AccountKind, Amount, Currency, Draw, Movement, Order, OrderId, Payout,
     Present, Rejection, Slot, Step, TenantId, Time,
@@ -27,6 +28,8 @@ pub const DOUBT_MS: u64 = 90 * DAY_MS;
 
 /// How long a schedule may repeat a lost payment: less than a month, so that its next payment of that amount is made.
 const SCHEDULE_DOUBT_MS: u64 = 25 * DAY_MS;
+
+pub(crate) const ANY_AMOUNT: RangeInclusive<u64> = 1..=u64::MAX;
 
 /// The upper bits of a doubt's group. The others have the bank, the slot and the side.
 const GROUPS: u128 = 0xd0b7 << 112;
@@ -46,7 +49,8 @@ pub struct Unnoted {
 
 impl Unnoted {
     fn holder<'a>(&self, order: OrderId, present: Present<'a>) -> Option<&'a Account> {
-        let holder = present.card_holder(order.slot(), self.bank, self.token.as_deref()?)?;
+        let card = (self.bank, self.token.as_deref()?);
+        let holder = present.card_holder(order.slot(), card, self.side == Bank::Payers)?;
         (holder.currency == self.currency && !holder.closed).then_some(holder)
     }
 
@@ -79,13 +83,7 @@ impl Unnoted {
 /// the id. [`Rejection::BankMayStillPay`] or [`Rejection::PaymentDeclined`] if it is lost, and not paid.
 pub(super) fn book(order: &Order, lost: &Unnoted, present: Present<'_>) -> Result<Step, Rejection> {
     if !order.body.is_empty() {
-        let terms = Body::of(order).terms;
-        let is_other_side = terms.kind == Kind::Unasked && terms.card(lost.side).is_none();
-        return Err(if is_other_side {
-            Rejection::OrderNotPayable
-        } else {
-            Rejection::OrderExists
-        });
+        return Err(why_taken(&Body::of(order).terms, lost.side));
     }
     match lost.word {
         Word::Paid => {}
@@ -104,6 +102,12 @@ pub(super) fn book(order: &Order, lost: &Unnoted, present: Present<'_>) -> Resul
         ..Body::new(terms, None, present.now)
     };
     Ok(body.step(None).post(movement).end())
+}
+
+/// The rejection of a lost payment whose id has an order with these terms.
+pub(super) fn why_taken(terms: &Terms, side: Bank) -> Rejection {
+    let is_other_side = terms.kind == Kind::Unasked && terms.card(side).is_none();
+    if is_other_side { Rejection::OrderNotPayable } else { Rejection::OrderExists }
 }
 
 /// Creates the doubt of a payment that is booked, or that the bank may still make.
@@ -185,10 +189,12 @@ pub(crate) struct Repeat<'a> {
 }
 
 /// # Errors
-/// [`Rejection::PossibleRepeat`] if a doubt stands for such a payment.
+/// [`Rejection::PossibleRepeat`] if a doubt stands for such a payment. [`Rejection::PaymentDeclined`] if its bank was dropped, and so
+/// cannot say what it has paid.
 pub(crate) fn check_repeat(new: &Repeat<'_>, present: Present<'_>) -> Result<(), Rejection> {
-    if present.directory.card_gate(new.card.bank).is_none() {
-        return Ok(());
+    let Some(gate) = present.directory.card_gate(new.card.bank) else { return Ok(()) };
+    if gate.state == GateState::Dropped {
+        return Err(Rejection::PaymentDeclined);
     }
     let doubts = present.group(group_of(new.card.bank, new.account.slot(), new.side));
     let doubts =
@@ -213,7 +219,9 @@ pub(super) fn check_terms(terms: &Terms, present: Present<'_>) -> Result<(), Rej
     let is_scheduled = terms.kind == Kind::Repayment && present.receipt().is_none();
     // One card that repays another pays a fee of a fraction of a percent, which depends on the month's quota.
     let most = if terms.to.is_some() { whole.saturating_add(amount.div_ceil(100)) } else { whole };
-    for (side, amounts) in [(Bank::Payers, amount..=most), (Bank::Cards, amount..=amount)] {
+    // Refunds that arrive together leave as one, and an envelope's rest may differ.
+    let payouts = if terms.kind == Kind::Refund { ANY_AMOUNT } else { amount..=amount };
+    for (side, amounts) in [(Bank::Payers, amount..=most), (Bank::Cards, payouts)] {
         if let Some(card) = terms.card(side) {
             check_repeat(&Repeat { account, card, side, amounts, is_scheduled }, present)?;
         }

@@ -53,10 +53,12 @@ fn the_bank_pays_each_key_and_each_debt_once_and_suspense_has_only_shortfalls() 
 
 #[test]
 fn no_payment_without_a_note_is_made_twice() {
-    search(Rules::WithoutNotes, |history| {
-        history.check_payments()?;
-        history.check_banks()
-    });
+    search(Rules::WithoutNotes, |history| history.check_payments().and(history.check_banks()));
+}
+
+#[test]
+fn no_payment_is_made_twice_beside_an_adapter_that_keeps_no_notes() {
+    search(Rules::OneWithoutNotes, |history| history.check_payments().and(history.check_banks()));
 }
 
 /// Level 5 lets the operator stop a customer's text keys, but nothing stops a UUID from a clock that is ahead.

@@ -8,7 +8,7 @@ use ledger::{
     Request, TenantId,
 };
 use products::bank::Word;
-use products::repayment::{Action, Bank, CARD_BYTES_MAX, Note, Unnoted};
+use products::repayment::{Action, Bank, CARD_BYTES_MAX, Kind, Note, Unnoted};
 use sha2::{Digest, Sha256};
 
 use super::derive::{doubt_id, late_id};
@@ -45,7 +45,7 @@ pub enum Booked {
     /// The cluster has it, it has moved no money, or its reference is not paycore's.
     Nothing,
     /// It was created again from its note.
-    Recovered(TenantId, OrderId),
+    Recovered(TenantId, OrderId, Kind),
     /// It has no note. This order of the operator has booked it, unless the bank has yet to decide.
     Unnoted(Option<OrderId>),
     /// It cannot be booked, so the gate must stay shut.
@@ -103,30 +103,30 @@ pub async fn recover_payment<E, F: Future<Output = Result<Outcome, E>>>(
     let Some(order) = repayment_with_reference(&listed.reference, side == Bank::Payers) else {
         return Ok(Booked::Nothing);
     };
-    let Some(note) = listed.open_note(order, bank, directory) else {
-        return match listed.unnoted(bank) {
-            Ok(lost) => book_unnoted(order, lost, submit).await,
-            Err(why) => Ok(Booked::Rejected(why)),
-        };
-    };
-    let (tenant, receipts) = (note.tenant, receipts(&note));
-    let booked =
-        match submit(act(tenant, order, &Action::Recover(Box::new(note), side, listed.word)))
-            .await?
-        {
-            Ok(_) => Booked::Recovered(tenant, order),
+    if let Some(note) = listed.open_note(order, bank, directory) {
+        let (tenant, kind, receipts) = (note.tenant, note.terms.kind, receipts(&note));
+        let recover = Action::Recover(Box::new(note), side, listed.word);
+        let booked = match submit(act(tenant, order, &recover)).await? {
+            Ok(_) => Some(Booked::Recovered(tenant, order, kind)),
             // An earlier run may have created it, and stopped before its key.
-            Err(Rejection::OrderExists) => Booked::Nothing,
-            Err(Rejection::OrderNotFound | Rejection::PaymentDeclined) => {
-                return Ok(Booked::Nothing);
-            }
+            Err(Rejection::OrderExists) => Some(Booked::Nothing),
+            Err(Rejection::PaymentDeclined) => return Ok(Booked::Nothing),
+            // Another bank had no note of the payment's other side, which has taken the id.
+            Err(Rejection::OrderNotFound | Rejection::OrderNotPayable) => None,
             Err(why) => return Ok(Booked::Rejected(why)),
         };
-    for request in receipts {
-        // A key that is in use keeps its outcome.
-        let _outcome = submit(request).await?;
+        if let Some(booked) = booked {
+            for request in receipts {
+                // A key that is in use keeps its outcome.
+                let _outcome = submit(request).await?;
+            }
+            return Ok(booked);
+        }
     }
-    Ok(booked)
+    match listed.unnoted(bank) {
+        Ok(lost) => book_unnoted(order, lost, submit).await,
+        Err(why) => Ok(Booked::Rejected(why)),
+    }
 }
 
 /// The requests that let the payment's call replay.

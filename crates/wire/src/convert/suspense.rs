@@ -3,7 +3,7 @@
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
 use products::closure;
 use products::customer::{self, CardAction};
-use products::repayment::{Action, Bank, Body, Kind, clearing, correction};
+use products::repayment::{Action, Bank, Body, Kind, State, clearing, correction};
 
 use super::answers::{Made, timestamp};
 use super::context::TenantContext;
@@ -11,7 +11,7 @@ use super::customers::customer_intent;
 use super::derive::{clearing_id, correction_ids, customer_of, doubt_id, late_id, unasked_id};
 use super::envelopes::money;
 use super::fields::Fields;
-use super::names::{RepaymentId, account_name, key};
+use super::names::{RepaymentId, account_name, counter_name, key};
 use super::refusal::Refusal;
 use super::repayments::{Banks, repayment_id};
 use super::requests::{Intent, intent};
@@ -200,6 +200,20 @@ pub fn recovered_case(booked: &Order, banks: &Banks) -> Option<v1::SuspenseCase>
         is_collected: body.terms.to.is_some(),
         book_time: at.map(timestamp),
         ..case_of(booked, banks)
+    })
+}
+
+/// A recovered card payment, if its payee has refused it.
+#[must_use]
+pub fn kept_payment(booked: &Order) -> Option<v1::KeptPayment> {
+    let Body { terms, course, .. } = Body::of(booked);
+    (terms.kind == Kind::Payment && course?.state() == State::Refunded).then_some(())?;
+    Some(v1::KeptPayment {
+        reference: RepaymentId::from(booked.id).to_string(),
+        tenant: booked.tenant.0,
+        account: account_name(terms.account),
+        payee: counter_name(terms.payee?),
+        amount: Some(money(booked.currency, terms.amount.minor())),
     })
 }
 

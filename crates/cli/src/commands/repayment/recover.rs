@@ -1,9 +1,10 @@
 //! `paycore repayment recover`: books the card payments that a restore has lost, and opens the cards.
 
-use client::Client;
+use client::{Client, KeptPayment};
 use serde::Serialize;
 
 use super::super::context::CliContext;
+use super::super::views::Amount;
 use super::suspense::Case;
 use app::exit::Failure;
 use app::output::{Paint, Show};
@@ -41,17 +42,41 @@ struct Bank {
     bank: String,
     /// Whether its cards work.
     open: bool,
+    /// Whether its adapter refuses the old cluster.
+    fenced: bool,
     recovered: u64,
     without_note: u64,
     in_suspense: usize,
     cases: Vec<Case>,
+    kept_payments: Vec<Kept>,
+    unbookable: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     awaited_file: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
+    #[serde(skip)]
+    was_waiting: bool,
     /// The token of the next page. `None` when no page is left, or after a failure.
     #[serde(skip)]
     next: Option<String>,
+}
+
+/// A payment that stayed in its wallet.
+#[derive(Debug, Serialize)]
+struct Kept {
+    reference: String,
+    tenant: u32,
+    account: String,
+    payee: String,
+    amount: Amount,
+}
+
+impl From<KeptPayment> for Kept {
+    fn from(kept: KeptPayment) -> Self {
+        let KeptPayment { reference, tenant, account, payee, currency, amount, .. } = kept;
+        let (account, amount) = (account.to_string(), Amount::new(amount, currency));
+        Self { reference, tenant: tenant.0, account, payee, amount }
+    }
 }
 
 impl Bank {
@@ -64,12 +89,23 @@ impl Bank {
             self.in_suspense = self.in_suspense.saturating_add(page.cases.len());
             self.cases.extend(page.cases.into_iter().map(Case::from));
             self.cases.truncate(CASES_SHOWN_MAX);
+            self.kept_payments.extend(page.kept_payments.into_iter().map(Kept::from));
+            self.unbookable.extend(page.unbookable);
+            self.fenced |= page.is_fenced;
             (self.next, self.awaited_file) = (page.next, page.awaited_file);
             if stops_after_debits && page.has_debits {
                 break;
             }
         }
         Ok(())
+    }
+
+    fn unfinished(&self) -> Option<Failure> {
+        let what = format!("{} lists payments that cannot be booked", self.bank);
+        let hint = "correct the adapter's list and run this command again; all others are booked";
+        let unbookable = (!self.unbookable.is_empty())
+            .then(|| Failure::coded("CARDS_WAITING", what).with_hint(hint));
+        unbookable.or_else(|| self.awaited_file.as_deref().map(awaits_file))
     }
 
     fn text(&self, paint: Paint) -> String {
@@ -79,6 +115,17 @@ impl Bank {
             "{bank}: {state} · {recovered} lost payments recovered · {without_note} without a note · {in_suspense} in suspense"
         )];
         lines.extend(self.cases.iter().map(|case| format!("  {}", case.line())));
+        for Kept { reference, tenant, account, payee, amount } in &self.kept_payments {
+            lines.push(format!(
+                "  {reference}  {amount}  did not reach {payee}, and is in {account} of tenant {tenant}"
+            ));
+        }
+        lines.extend(self.unbookable.iter().map(|why| format!("  cannot be booked: {why}")));
+        if self.open && self.was_waiting && !self.fenced {
+            lines.push(
+                "  the adapter has not fenced the old cluster, so keep that stopped".to_owned(),
+            );
+        }
         lines.extend(
             self.awaited_file
                 .iter()
@@ -101,22 +148,26 @@ impl Show for Report {
 pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let client = context.connect().await?;
-        let names = match &args.bank {
-            Some(bank) => vec![bank.clone()],
-            None => client.waiting_banks().await?,
+        let waiting = client.waiting_banks().await?;
+        let names = args.bank.clone().map_or_else(|| waiting.clone(), |bank| vec![bank]);
+        let fenced = match args.bank.as_ref().zip(args.open_anyway.as_ref()) {
+            Some((bank, reason)) => client.open_cards_anyway(bank, reason).await?.is_fenced,
+            None => false,
         };
-        if let Some((bank, reason)) = args.bank.as_ref().zip(args.open_anyway.as_ref()) {
-            client.open_cards_anyway(bank, reason).await?;
-        }
-        let next = args.open_anyway.is_none().then(String::new);
-        let start = |bank| Bank { bank, next: next.clone(), ..Bank::default() };
+        let start = |bank: String| Bank {
+            was_waiting: waiting.contains(&bank),
+            next: args.open_anyway.is_none().then(String::new),
+            bank,
+            fenced,
+            ..Bank::default()
+        };
         let mut banks: Vec<Bank> = names.into_iter().map(start).collect();
         let failure = book_all(&mut banks, &client).await;
         let waiting = client.waiting_banks().await?;
         banks.iter_mut().for_each(|bank| bank.open = !waiting.contains(&bank.bank));
-        let unfinished = banks.iter().find_map(|bank| bank.awaited_file.clone());
+        let failure = failure.or_else(|| banks.iter().find_map(Bank::unfinished));
         context.screen().show(&Report { banks, waiting })?;
-        failure.or_else(|| unfinished.as_deref().map(awaits_file)).map_or(Ok(()), Err)
+        failure.map_or(Ok(()), Err)
     })
 }
 

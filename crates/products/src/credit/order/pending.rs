@@ -102,7 +102,10 @@ impl Draft<'_> {
     /// order.
     pub(super) fn call_bank(&mut self, present: Present<'_>) -> Result<(), Rejection> {
         let may_send = |it: &&mut Pending| {
-            it.approved.card.as_ref().is_some_and(|card| !present.directory.is_gate_shut(card.bank))
+            it.approved
+                .card
+                .as_ref()
+                .is_some_and(|card| !present.directory.awaits_recovery(card.bank))
         };
         let Some(pending) = self.body.pending.iter_mut().rfind(may_send) else {
             return Ok(());

@@ -35,6 +35,8 @@ pub(super) enum Mood {
 
 pub(super) struct Banks {
     pub(super) mood: Mood,
+    /// The bank whose adapter keeps no notes, if any.
+    pub(super) forgetful: Option<u16>,
     pub(super) rows: Vec<Row>,
     /// By bank and restore.
     epochs: BTreeMap<(u16, u64), u64>,
@@ -68,7 +70,7 @@ impl Row {
 
 impl Banks {
     pub(super) const fn new() -> Self {
-        Self { mood: Mood::Pays, rows: Vec::new(), epochs: BTreeMap::new() }
+        Self { mood: Mood::Pays, forgetful: None, rows: Vec::new(), epochs: BTreeMap::new() }
     }
 
     fn highest(&self, bank: u16) -> u64 {
@@ -76,7 +78,7 @@ impl Banks {
     }
 
     /// What a shard's leader learns from a call.
-    pub(super) fn answer(&mut self, call: &BankCall, origin: Origin, now: Time) -> Vec<Word> {
+    pub(super) fn answer(&mut self, call: &BankCall, mut origin: Origin, now: Time) -> Vec<Word> {
         let is_submitted = call.payment.fate() == Fate::Open;
         if is_submitted && origin.epoch < self.highest(call.bank) {
             return Vec::new();
@@ -93,6 +95,7 @@ impl Banks {
                 }
                 Mood::Pays | Mood::Random(_) => (0, true),
             };
+            origin.note.take_if(|_| self.forgetful == Some(call.bank));
             let decided_at = now.plus_ms(delay_ms);
             self.rows.push(Row { call: call.clone(), origin, at: now, decided_at, is_paid });
         }
@@ -102,14 +105,15 @@ impl Banks {
 
     /// Refuses the payments of every earlier cluster from now on, and returns this restore's epoch.
     pub(super) fn fence(&mut self, bank: u16, restore: u64, gate: CardGate) -> u64 {
-        let next = self.highest(bank).max(gate.epoch) + 1;
+        let next = self.highest(bank).max(gate.loss.epoch) + 1;
         *self.epochs.entry((bank, restore)).or_insert(next)
     }
 
     pub(super) fn list(&self, bank: u16, gate: CardGate, now: Time) -> Vec<ListedPayment> {
         let is_listed = |row: &&Row| {
             row.call.bank == bank
-                && (row.call.payment.cut_off() > gate.since || row.origin.epoch > gate.epoch)
+                && (row.call.payment.cut_off() > gate.loss.since
+                    || row.origin.epoch > gate.loss.epoch)
         };
         // The protocol promises no order, and this one puts every refund before its payment.
         self.rows.iter().rev().filter(is_listed).map(|row| row.listed(now)).collect()

@@ -193,3 +193,54 @@ fn a_payout_without_a_note_is_held_and_listed() {
     assert_eq!((town.gain(SHOPPER), town.suspense()), (-AMOUNT.cast_signed(), [0, AMOUNT]));
     assert!(matches!(town.send(&sent), Some(Err(Rejection::PossibleRepeat { .. }))));
 }
+
+#[test]
+fn refunds_without_notes_are_not_added_up_and_sent_again() {
+    let mut town = Town::new(LEVEL_5);
+    town.call(Call::PaymentOfCharge, LOST).unwrap().unwrap();
+    let refund = |town: &mut Town| [3_000, 5_000].map(|units| town.refund(LOST, units));
+    town.lose(refund);
+    refund(&mut town);
+    town.recover();
+    town.wait(DAY_MS);
+    assert_eq!(town.banks.sum(Bank::Cards), 8_000);
+}
+
+#[test]
+fn autopay_spares_a_card_whose_repayment_had_no_note() {
+    let (mut town, ..) = Town::having_lost(LEVEL_5, Call::CreditRepayment);
+    town.recover();
+    town.wait_until(midnight("02-11"));
+    assert_eq!(town.banks.sum(Bank::Payers), AMOUNT);
+    assert_eq!(town.owed(BORROWER).principal, BILL - AMOUNT);
+}
+
+#[test]
+fn a_closed_wallet_cannot_claim_a_refund_that_has_reached_its_card() {
+    let mut town = Town::new(LEVEL_MAX);
+    town.call(Call::PaymentOfCharge, LOST).unwrap().unwrap();
+    let closure = town.close();
+    town.lose(|town| town.refund(LOST, AMOUNT));
+    town.recover();
+    town.refund(LOST, AMOUNT);
+    town.wait(HOUR_MS);
+    assert_eq!((town.banks.sum(Bank::Cards), town.suspense()), (AMOUNT, [0, 0]));
+    assert_eq!(town.live.order(closure).unwrap().balance, OPENING);
+}
+
+#[test]
+fn a_payment_whose_charge_is_lost_too_is_reported() {
+    let (mut town, ..) = Town::having_lost(LEVEL_MAX, Call::PaymentOfCharge);
+    town.recover();
+    let payment = town.live.order(town.banks.rows[0].order()).unwrap();
+    assert!(wire::convert::kept_payment(&payment).unwrap().payee.starts_with("charges/"));
+    assert_eq!(town.gain(SHOPPER), AMOUNT.cast_signed());
+}
+
+#[test]
+fn a_note_from_before_the_ledgers_memory_books_nothing() {
+    let (mut town, ..) = Town::having_lost(LEVEL_MAX, Call::TopUp);
+    town.live.now = town.live.now.plus_ms(ledger::RETENTION_MS);
+    town.recover();
+    assert_eq!(town.gain(SHOPPER), 0);
+}

@@ -8,9 +8,8 @@ use std::task::{Context, Poll, Waker};
 use ledger::directory::{CardGate, GateState};
 use ledger::privacy::Secret;
 use ledger::{
-    AccountId, AccountKind, AuditEntry, Batch, Books, ChildScan, Command, Currency, Decided,
-    Feature, Key, Ledger, Order, OrderId, Outcome, Request, RequestResult, ScopedKey, Shards,
-    TenantId, Time,
+    AccountId, AccountKind, AuditEntry, Batch, Books, ChildScan, Command, Currency, Decided, Key,
+    Ledger, Order, OrderId, Outcome, Request, RequestResult, ScopedKey, Shards, TenantId, Time,
 };
 use products::Business;
 use products::repayment::{self, Origin};
@@ -86,8 +85,7 @@ impl Cluster {
             Entry::Restored { at, has_gates } => {
                 let (meta, shards) = self.groups.split_last_mut().unwrap();
                 if *has_gates {
-                    meta.raise_restored(Feature::CardRecovery, *at);
-                    BANKS.into_iter().for_each(|bank| meta.shut_card_gate(bank, true, *at));
+                    meta.shut_card_gates(BANKS.map(|bank| (bank, true)), *at);
                     meta.mark_restore(at.0);
                 }
                 shards.iter_mut().for_each(|shard| shard.adopt_directory(meta));

@@ -25,6 +25,8 @@ pub(super) enum Rules {
     Newest,
     /// The first cluster is at level 5, so its payments have no notes.
     WithoutNotes,
+    /// One adapter keeps no notes.
+    OneWithoutNotes,
     /// Every cluster is at level 5, and has no gates. The old one is always stopped.
     Level5,
 }
@@ -54,7 +56,10 @@ fn ensure(holds: bool, broken: impl FnOnce() -> String) -> Result<(), Fault> {
 
 impl History {
     pub(super) fn play(rules: Rules, seed: u64) -> Self {
-        let mut town = Town::new(if rules == Rules::Newest { LEVEL_MAX } else { LEVEL_5 });
+        let is_old = matches!(rules, Rules::WithoutNotes | Rules::Level5);
+        let mut town = Town::new(if is_old { LEVEL_5 } else { LEVEL_MAX });
+        town.banks.forgetful =
+            Dice(seed).one_of(&BANKS).filter(|_| rules == Rules::OneWithoutNotes);
         town.banks.mood = Mood::Random(Dice(!seed));
         let (first_backup, old, sent) = (town.live.backup(), Vec::new(), Vec::new());
         let (dice, numbers) = (Dice(seed), AUTOPAY);

@@ -302,6 +302,21 @@ impl Town {
         self.must(TENANT, tell(SHOPPER, &customer::Action::Service(prefer)));
     }
 
+    /// The shop refunds a part of a charge.
+    pub(super) fn refund(&mut self, number: u64, units: u64) {
+        let action = merchant::Action::Refund(minor(units)).encode();
+        self.must(TENANT, Command::Act { order: charge(number), action });
+    }
+
+    /// The shopper closes the wallet, and leaves its money unclaimed.
+    pub(super) fn close(&mut self) -> OrderId {
+        let (account, order) = (SHOPPER, Wallet { tenant: TENANT, account: SHOPPER }.closure());
+        self.must(TENANT, make(order, closure::Terms { account }.encode()));
+        let action = closure::Action::Close { account, to_card: None }.encode();
+        self.must(TENANT, Command::Act { order, action });
+        order
+    }
+
     fn must(&mut self, tenant: TenantId, command: Command) {
         let request = self.live.request(tenant, command.clone());
         let outcome = self.live.ask(request, &mut self.banks);
