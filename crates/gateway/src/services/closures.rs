@@ -48,8 +48,9 @@ impl Api {
         self.writer.send(call.make(wallet.currency), caller.deadline).await?;
         let intent = if is_privileged { grant.attribute(call.act()) } else { call.act() };
         let deadline = caller.deadline;
-        let posted = self.router.payees.accounts.forget(tenant, account.to_u128());
-        respond(self.write_with_consent(&grant, intent, account, password, caller).await)?;
+        self.router.payees.accounts.forget(tenant, account.to_u128());
+        let posted =
+            respond(self.write_with_consent(&grant, intent, account, password, caller).await)?;
         if matches!(call.action, Action::Erase(_)) {
             Box::pin(self.hide_older_copies(&grant, account, deadline)).await?;
         }

@@ -111,29 +111,33 @@ impl Writer {
     /// Reads each unknown receiver and envelope once. That leaves only the claims that look wrong, or pay another tenant.
     async fn learn_about_claims(&self, requests: &[Result<Intent, Halt>], deadline: Instant) {
         let (known, now) = (&self.router.payees, Instant::now());
-        let (mut accounts, mut envelopes) = (BTreeSet::new(), BTreeSet::new());
+        let (mut seen, mut accounts, mut envelopes) = (BTreeSet::new(), Vec::new(), Vec::new());
         for intent in requests.iter().flatten() {
             let Some(Promise::Share { payee, envelope }) = self.promise(intent) else { continue };
             let tenant = intent.request.tenant;
-            if known.accounts.get(tenant, payee.to_u128(), now).is_none() {
-                accounts.insert((tenant, payee));
+            let mut is_new = |kind: &KnownCurrencies, id: u128| {
+                kind.get(tenant, id, now).is_none() && seen.insert((tenant, id))
+            };
+            if is_new(&known.accounts, payee.to_u128()) {
+                accounts.push(self.learn_account(tenant, payee, deadline));
             }
-            if known.envelopes.get(tenant, envelope.to_u128(), now).is_none() {
-                envelopes.insert((tenant, envelope));
+            if is_new(&known.envelopes, envelope.to_u128()) {
+                envelopes.push(self.learn_envelope(tenant, envelope, deadline));
             }
         }
-        let accounts =
-            stream::iter(accounts).for_each_concurrent(AT_ONCE, |(tenant, id)| async move {
-                let _noted = self.find_payee(tenant, id, deadline).await;
-            });
-        let envelopes =
-            stream::iter(envelopes).for_each_concurrent(AT_ONCE, |(tenant, id)| async move {
-                let options = ReadOptions { stale_ok: true, deadline };
-                if let Ok(Some(order)) = self.reads.own_order(tenant, id, options).await {
-                    known.envelopes.note(tenant, id.to_u128(), order.currency, now);
-                }
-            });
-        join(accounts, envelopes).await;
+        let accounts = stream::iter(accounts).buffer_unordered(AT_ONCE).collect::<()>();
+        join(accounts, stream::iter(envelopes).buffer_unordered(AT_ONCE).collect::<()>()).await;
+    }
+
+    async fn learn_account(&self, tenant: TenantId, id: AccountId, deadline: Instant) {
+        let _noted = self.find_payee(tenant, id, deadline).await;
+    }
+
+    async fn learn_envelope(&self, tenant: TenantId, id: OrderId, deadline: Instant) {
+        let options = ReadOptions { stale_ok: true, deadline };
+        if let Ok(Some(order)) = self.reads.own_order(tenant, id, options).await {
+            self.router.payees.envelopes.note(tenant, id.to_u128(), order.currency, Instant::now());
+        }
     }
 
     async fn check_payee(
