@@ -35,7 +35,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::{SignedDuration, Timestamp};
 
-use self::deployment::{Deployment, offline_bank};
+use self::deployment::{Deployment, ROUNDS_MAX, offline_bank};
 use self::fixture::{ARCHIVE, BACKUP, DATA, Fixture, GroupLog, LIVE_BACKUP, Source};
 use self::recording::{assert_replayed, assert_same_answers, compare};
 use self::release::Release;
@@ -295,8 +295,10 @@ fn continue_on_the_same_day(release: Release, source: Source) {
         fixture.manifest.recording.assert_same_reads(&deployment.api);
         return;
     }
-    assert_unchanged(&deployment, &fixture);
-    deployment.raise_to_newest_level();
+    if !deployment.is_restored {
+        assert_unchanged(&deployment, &fixture);
+        deployment.raise_to_newest_level();
+    }
     fixture.expect_uniform_rules(&deployment.api);
     assert_unchanged(&deployment, &fixture);
     if release.level == 2 && source == Source::DataDirectory {
@@ -308,7 +310,7 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     assert_exported_whole(&deployment);
 
     // An open payment is sent to its bank again within the hour.
-    start_offline_banks(&mut deployment, &fixture);
+    start_offline_banks(&mut deployment);
     deployment.restart(|_| fixture.set_clock(fixture.now() + SignedDuration::from_hours(1)));
     fixture.manifest.recording.await_directory(&deployment.api);
     products::finish(&deployment, &fixture.manifest.recording);
@@ -347,7 +349,7 @@ fn resume(release: Release, source: Source, ahead: SignedDuration) {
     let mut deployment = fixture.start(source);
     fixture.expect_floor(&deployment.api);
     let recording = &fixture.manifest.recording;
-    start_offline_banks(&mut deployment, &fixture);
+    start_offline_banks(&mut deployment);
     if source == Source::DataDirectory {
         // The cluster's clock stays on the fixture's day until the operator accepts the jump.
         // Credit, wallet protection, credentials and household bills are left out: the gateway
@@ -423,9 +425,11 @@ fn assert_nothing_lost(deployment: &Deployment, fixture: &Fixture) {
     assert_eq!(compare("opening", recorded, &deployment.audit()[0]["opening"]), [""; 0]);
 }
 
-fn start_offline_banks(deployment: &mut Deployment, fixture: &Fixture) {
-    for round in &fixture.manifest.recording.rounds {
-        deployment.start_bank(&offline_bank(round.number));
+/// A restored cluster then asks them all, and finds nothing lost.
+fn start_offline_banks(deployment: &mut Deployment) {
+    (1..=ROUNDS_MAX).for_each(|round| deployment.start_bank(&offline_bank(round)));
+    if deployment.is_restored {
+        assert_eq!(deployment.cli("repayment recover")["waiting"], serde_json::json!([]));
     }
 }
 

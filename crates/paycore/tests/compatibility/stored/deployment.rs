@@ -18,7 +18,7 @@ pub(crate) const PAYING_BANK: &str = "paying";
 pub(crate) const DECLINING_BANK: &str = "declining";
 
 /// Rounds that one deployment can hold. Each has a bank of its own in the topology.
-const ROUNDS_MAX: u16 = 4;
+pub(super) const ROUNDS_MAX: u16 = 4;
 
 /// The gateway's key file, and the file with the operator's API key.
 pub(crate) const KEY_FILES: [&str; 2] = ["keys.toml", "operator.key"];
@@ -45,7 +45,7 @@ pub(crate) struct Deployment {
     pub(crate) shards: u16,
     /// The feature level that the cluster was created at.
     pub(crate) first_level: u64,
-    /// Whether it started from a backup. Each has cards, so the cluster then only reports the repayments that were due.
+    /// Whether it started from a backup. It is then at the newest level, and its cards wait for their recovery.
     pub(crate) is_restored: bool,
     pub(crate) api: Api,
     pub(crate) receiver: Receiver,
@@ -104,7 +104,7 @@ impl Deployment {
         let address = &self.bank_addresses[name];
         let decline = if name == DECLINING_BANK { 100 } else { 0 };
         let command = self.cluster.command(&format!(
-            "bank-sim --listen {address} --secret bank.secret --files-at-once --decline {decline}"
+            "bank-sim --listen {address} --secret bank.secret --data {name}.jsonl --files-at-once --decline {decline}"
         ));
         let bank = self.cluster.start_beside(name, command);
         assert!(self.banks.insert(name.to_owned(), bank).is_none());

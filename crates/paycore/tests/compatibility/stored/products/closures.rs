@@ -3,7 +3,6 @@
 use serde_json::json;
 
 use super::cards::bind;
-use crate::stored::api::Request;
 use crate::stored::deployment::PAYING_BANK;
 use crate::stored::round::{RoundWriter, StoredRound, cny};
 
@@ -58,13 +57,7 @@ pub(super) fn expire(round: &StoredRound<'_>) {
 
 fn claim(round: &StoredRound<'_>) {
     let payout = json!({ "card": round.name("card of the swept wallet"), "amount": cny(BALANCE) });
-    if round.deployment.is_restored {
-        // Soon after a restore, only a key that shows its age may use a card.
-        let path = format!("{}:claim", round.name("swept closure"));
-        round.api().send(&Request::post(&path, &client::new_key(), payout)).success();
-    } else {
-        round.call("swept closure", ":claim", payout);
-    }
+    round.call("swept closure", ":claim", payout);
     round.api().expect(round.name("swept closure"), "/pending_payouts", 0);
     round.api().expect(round.name("swept closure"), "/unclaimed/amount", 0);
 }

@@ -69,9 +69,7 @@ pub(super) fn finish(round: &StoredRound<'_>) {
 
 /// Autopay runs once, however many months were missed.
 pub(super) fn expire(round: &StoredRound<'_>) {
-    let is_missed = round.deployment.is_restored;
-    let (end, paid) = if is_missed { ("missed", 0) } else { ("repaid", AUTOPAY) };
-    round.api().expect(round.name("autopay card"), "/autopay/last_end", end);
-    round.await_gain("autopay customer", -paid);
+    round.api().expect(round.name("autopay card"), "/autopay/last_end", "repaid");
+    round.await_gain("autopay customer", -AUTOPAY);
     round.api().expect(&format!("{}/customer", round.name("customer")), "/has_password", true);
 }

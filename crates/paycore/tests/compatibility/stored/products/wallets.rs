@@ -48,8 +48,7 @@ pub(super) fn finish(round: &StoredRound<'_>) {
 }
 
 pub(super) fn expire(round: &StoredRound<'_>) {
-    let paid = if round.deployment.is_restored { 0 } else { PLANNED };
-    round.await_gain("protected wallet", -paid);
+    round.await_gain("protected wallet", -PLANNED);
     unprotect(round);
 }
 
