@@ -8,8 +8,7 @@ use crate::support::Cluster;
 use crate::support::payments::account_on_each;
 
 fn log_time(cluster: &Cluster, account: &str) -> String {
-    let events =
-        crate::support::http::get(&cluster.http, &format!("/v1/accounts/{account}/events"));
+    let events = crate::support::get(&cluster.http, &format!("/v1/accounts/{account}/events"));
     let events: Value = serde_json::from_str(&events.unwrap().1).unwrap();
     events["position"]["log_time"].as_str().unwrap().to_owned()
 }
