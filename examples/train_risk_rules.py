@@ -5,6 +5,7 @@
     paycore risk backtest books --reports frauds.csv --features features.csv
     examples/train_risk_rules.py features.csv > model.rules
 
+Publishing replaces all of a tenant's rules, so append the output to those of `paycore risk rules`.
 The path to a leaf is a conjunction of comparisons, so each leaf becomes a rule. Its points are its log-odds in hundredths.
 """
 
@@ -42,9 +43,9 @@ class Leaf(NamedTuple):
 
 
 def read(path: Path, currency: str) -> Any:
-    """Each payment's label and features. No rule may stop a debt's repayment or a return, so those teach nothing."""
+    """Each payment's label and features. No rule may stop a return, so those teach nothing."""
     with path.open(encoding="utf-8-sig", newline="") as file:
-        rows = (row for row in csv.DictReader(file) if row["currency"] == currency and row["kind"] not in ("debt", "return"))
+        rows = (row for row in csv.DictReader(file) if row["currency"] == currency and row["kind"] != "return")
         cells = (int(row[name]) for row in rows for name in ("is_fraud", *FEATURES))
         return numpy.fromiter(cells, float).reshape(-1, 1 + len(FEATURES))
 
@@ -96,7 +97,7 @@ def main() -> None:
 
     model = lightgbm.train(PARAMETERS | REPRODUCIBLE, lightgbm.Dataset(table[:, 1:], table[:, 0]), options.trees)
     trees = [list(leaves(tree["tree_structure"], {})) for tree in model.dump_model()["tree_info"]]
-    print(f"# {len(trees)} trees, trained on {counts}.", *rule_file(trees, options), sep="\n")
+    print(f"# {len(trees)} trees, trained on {counts}. Append them to `paycore risk rules` before you publish.", *rule_file(trees, options), sep="\n")
 
 
 if __name__ == "__main__":

@@ -75,7 +75,7 @@ class Cluster:
         wallet = self.wallets[customer]
         await self.call(f"{wallet}/customer:set-identity", {"class": 3, "is_name_checked": True, "is_face_checked": True}, http)
         await self.call(f"{wallet}/password:set", {"new_password": PASSWORD}, http)
-        self.device_keys[customer] = (await self.call(f"{wallet}/device-keys", {"password": PASSWORD, "public_key": self.public}, http))["resource"]
+        self.device_keys[customer] = (await self.call(f"{wallet}/device-keys", {"password": PASSWORD, "public_key": self.public}, http))["name"]
 
     def signed(self, payment: Payment, hour: int) -> object:
         amount = {"amount": payment.minor, "currency": "CNY"}

@@ -52,6 +52,18 @@ struct Traffic {
 }
 
 impl Traffic {
+    fn start() -> Self {
+        let builder = Cluster::builder().nodes(1).shards(2).secret("passwords.secret");
+        let cluster = builder
+            .config("[passwords]\nsecret = \"passwords.secret\"\n")
+            .config("[test_clock]\nstart = '2027-01-10T09:00:00+08:00'\n")
+            .file("all.rules", &sensitive_rules())
+            .start();
+        cluster.json("risk mode flag");
+        cluster.json("risk publish all.rules");
+        Self { cluster, calls: 0 }
+    }
+
     fn call(&mut self, path: &str, body: &Value) -> Value {
         self.calls += 1;
         let (path, key) = (format!("/v1/{path}"), format!("call-{}", self.calls));
@@ -91,26 +103,33 @@ impl Traffic {
         };
         paid["transfer"].clone()
     }
+
+    /// A wallet pays a shop's transfer back, which counts in its hour and not in its habit.
+    fn give_back(&mut self, wallet: &str, shop: &str) {
+        let amount = json!({"amount": 5_000, "currency": "CNY"});
+        let gift = json!({"debit_account": shop, "credit_account": wallet, "amount": amount});
+        let transfer = self.call("transfers", &gift)["transfer"].as_str().unwrap().to_owned();
+        let authorize = json!({"method": "face", "payments": [{"payee": shop, "amount": amount}]});
+        self.call(&format!("{wallet}/authorizations"), &authorize);
+        self.call(&format!("{transfer}:reverse"), &json!({}));
+    }
 }
 
 #[test]
 fn a_backtest_gives_each_payment_the_points_and_the_verdict_that_the_ledger_gave() {
-    let builder = Cluster::builder().nodes(1).shards(2).secret("passwords.secret");
-    let cluster = builder
-        .config("[passwords]\nsecret = \"passwords.secret\"\n")
-        .config("[test_clock]\nstart = '2027-01-10T09:00:00+08:00'\n")
-        .file("all.rules", &sensitive_rules())
-        .start();
-    cluster.json("risk mode flag");
-    cluster.json("risk publish all.rules");
-    let mut traffic = Traffic { cluster, calls: 0 };
+    let mut traffic = Traffic::start();
     let wallets = [(); 2].map(|()| traffic.wallet());
-    let shops = [(); 3].map(|()| traffic.create("accounts", &json!({"currency_code": "CNY"})));
+    let shop =
+        json!({"currency_code": "CNY", "opening_balance": {"amount": 5_000, "currency": "CNY"}});
+    let shops = [(); 3].map(|()| traffic.create("accounts", &shop));
     let (mut reports, mut unreported) = ("transfer_id,reported_at\n".to_owned(), Vec::new());
     for number in 0..36_usize {
         let mixed = number * 7_919 % 101;
         let minor = 100 + 29 * mixed as u64;
         let paid = traffic.pay(&wallets[mixed % 2], &shops[mixed % 3], minor, number % 4 == 1);
+        if number == 8 {
+            traffic.give_back(&wallets[0], &shops[0]);
+        }
         unreported.extend((number % 5 == 1).then_some(paid));
         if number % 6 == 5 {
             // The fourth pause outlasts the reports before it.
@@ -126,6 +145,7 @@ fn a_backtest_gives_each_payment_the_points_and_the_verdict_that_the_ledger_gave
     // The export shows a charge's merchant once it is settled.
     cluster.json("clock advance 1d");
     fs::write(home.join("frauds.csv"), reports).unwrap();
+    fs::write(home.join("wallets.csv"), format!("account\n{}", wallets.join("\n"))).unwrap();
 
     let findings = cluster.json("risk findings --limit 100");
     let finding = |it: &Value| {
@@ -134,12 +154,13 @@ fn a_backtest_gives_each_payment_the_points_and_the_verdict_that_the_ledger_gave
     };
     let live: BTreeMap<_, _> = findings["data"].as_array().unwrap().iter().map(finding).collect();
     let has = |verdict| live.values().any(|it| it.starts_with(verdict));
-    assert!(live.len() == 36 && has("flag") && has("challenge"), "{live:?}");
+    assert!(live.len() == 37 && has("flag") && has("challenge"), "{live:?}");
     for format in ["parquet", "csv"] {
         cluster.json(&format!("export {format} --format {format}"));
-        let flags = "--rules all.rules --reports frauds.csv --features features.csv";
+        let flags =
+            "--rules all.rules --reports frauds.csv --wallets wallets.csv --features features.csv";
         let summary = cluster.json(&format!("risk backtest {format} {flags}"));
-        assert_eq!(summary["payments"], json!({"frauds": 7, "honest": 29}));
+        assert_eq!(summary["payments"], json!({"frauds": 7, "honest": 30}));
         let features = fs::read_to_string(home.join("features.csv")).unwrap();
         let rows = features.lines().skip(1).map(|line| line.split(',').collect::<Vec<_>>());
         let replayed = rows.map(|row| (row[0].to_owned(), format!("{} {}", row[5], row[6])));
@@ -200,6 +221,8 @@ fn a_backtest_counts_what_each_rule_stops_and_leaves_out_a_rule_that_it_cannot_r
         rule large: 30 if amount_minor >= 500
         rule early: 30 if hour < 10
         rule old_wallet: deny if wallet_hours > 24
+        rule cash_out: deny if kind = withdrawal
+        rule cash_out: deny if source = balance
         shadow small: deny if amount_minor <= 100",
     );
     let flags = "books --rules try.rules --reports frauds.csv";
@@ -215,7 +238,8 @@ fn a_backtest_counts_what_each_rule_stops_and_leaves_out_a_rule_that_it_cannot_r
         "small (shadow) 0 1 0 0",
         "all rules 2 1 0 1 ¥14.00",
         "with shadow rules 2 2 0 1 ¥14.00",
-        "Not tested: old_wallet, which reads wallet_hours.",
+        "Not tested: old_wallet, which needs wallet_hours.",
+        "Not tested: cash_out, which needs kind = withdrawal, source.",
         "Reports of transfers that are not in the export: 1, the first in row 4.",
     ] {
         assert!(lines.iter().any(|line| line == expected), "{expected}\n{out}");

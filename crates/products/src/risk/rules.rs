@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use ledger::{Directory, TenantId};
 
-use super::features::{Feature, Features};
+use super::features::{Feature, Features, Kind};
 use super::rule_file::DEFAULT_RULES;
 use crate::event::risk::{Reason, Verdict};
 
@@ -132,13 +132,20 @@ impl Rules {
         })
     }
 
-    /// The same rules, without those of each name that reads one of these features. [`Self::names`] stays as it is.
-    #[must_use]
-    pub fn without(&self, features: &[Feature]) -> Self {
-        let reads = |rule: &&Rule| rule.conditions.iter().any(|it| features.contains(&it.feature));
-        let dropped = self.rules.iter().filter(reads).fold(0, |names, rule| names | rule.name);
-        let rules = self.rules.iter().filter(|rule| rule.name & dropped == 0).cloned().collect();
-        Self { rules, ..self.clone() }
+    /// Each kind that a rule is limited to, with that rule's place in [`Self::names`].
+    pub fn kinds(&self) -> impl Iterator<Item = (usize, Kind)> {
+        self.rules.iter().flat_map(|rule| {
+            let limits =
+                rule.conditions.iter().filter(|it| it.feature == Feature::Kind && it.is_within);
+            let kinds =
+                limits.filter_map(|it| Kind::ALL.iter().find(|kind| **kind as u64 == it.min));
+            kinds.map(|kind| (rule.name.trailing_zeros() as usize, *kind))
+        })
+    }
+
+    /// Removes the rules of some places in [`Self::names`], which stays as it is.
+    pub fn remove(&mut self, is_removed: impl Fn(usize) -> bool) {
+        self.rules.retain(|rule| !is_removed(rule.name.trailing_zeros() as usize));
     }
 
     /// The verdict that each of [`Self::names`] asks for. One that adds points shares in the verdict of their sum.

@@ -107,7 +107,7 @@ impl Args {
             return Err(Failure::usage(why).with_hint("check --since, --until and --wallets"));
         }
         file.map(FeatureFile::finish).transpose()?;
-        screen.show(&tally.summary(replay.unmatched_reports(), self.wallets.is_some()))
+        screen.show(&tally.summary(&replay, self.wallets.is_some()))
     }
 
     /// Reads the export once for what a payment needs from later days.

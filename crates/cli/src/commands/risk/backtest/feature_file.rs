@@ -61,9 +61,8 @@ fn has_features(path: &Path) -> bool {
     File::open(path).and_then(|mut it| it.read_exact(&mut head)).is_ok() && head == HEAD.as_bytes()
 }
 
-/// `source` is the same in every row.
 fn features() -> impl Iterator<Item = Feature> {
-    Feature::ALL.iter().copied().filter(|it| !LACKED.contains(it) && *it != Feature::Source)
+    Feature::ALL.iter().copied().filter(|it| !LACKED.contains(it))
 }
 
 /// No cell needs quotes: each is an id, a number or a word of ours.

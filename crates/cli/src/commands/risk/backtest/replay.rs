@@ -10,14 +10,19 @@ use products::risk::{Feature, Features, Kind, Method, PayeeReports, Payment, Pro
 
 use super::inputs::Reports;
 
-/// What an export does not say. It has only the payments from a balance, so `source` is known.
-pub(super) const LACKED: [Feature; 5] = [
+/// What an export does not say.
+pub(super) const LACKED: [Feature; 6] = [
+    Feature::Source,
     Feature::Method,
     Feature::WalletHours,
     Feature::PasswordHours,
     Feature::DeviceHours,
     Feature::CardHours,
 ];
+
+/// An export has no top-up as a payment, and does not tell the others apart.
+pub(super) const LACKED_KINDS: [Kind; 4] =
+    [Kind::TopUp, Kind::Withdrawal, Kind::OthersCard, Kind::Debt];
 
 /// Who has got the money of each charge and offer. A payment's own row names only the order.
 #[derive(Default)]
@@ -56,7 +61,7 @@ pub(super) struct Replayed {
     pub(super) can_be_stopped: bool,
     pub(super) is_fraud: bool,
     pub(super) receiver: Option<AccountId>,
-    /// Whether the ledger knew a payee that the export does not show.
+    /// Whether the ledger may have known a payee that the export does not show.
     pub(super) is_payee_hidden: bool,
 }
 
@@ -69,6 +74,8 @@ pub(super) struct Replay {
     /// The reports of past payments that have yet to be made, by their time.
     coming: BTreeMap<(Time, EventId), FraudReport>,
     listed: FraudReports,
+    /// The wallets that have used what an export shows only in part: a card, credit, a hold or a service order.
+    approximate: BTreeSet<AccountId>,
 }
 
 impl Replay {
@@ -77,11 +84,11 @@ impl Replay {
         reports: Reports,
         wallets: Option<BTreeSet<AccountId>>,
     ) -> Self {
-        let (profiles, coming, listed) = Default::default();
-        Self { receivers, reports, wallets, profiles, coming, listed }
+        let (profiles, coming, listed, approximate) = Default::default();
+        Self { receivers, reports, wallets, profiles, coming, listed, approximate }
     }
 
-    /// Takes the legs in the order of time. `None` for one that the rules do not screen.
+    /// Takes the legs in the order of time. `None` for one that is not scored.
     pub(super) fn next(&mut self, leg: &Leg) -> Result<Option<Replayed>, Failure> {
         let (at, minor, currency) = (leg.posting.at, leg.amount.minor(), leg.currency);
         if leg.kind == "return" {
@@ -93,8 +100,23 @@ impl Replay {
         }
         let receiver = self.receivers.of(leg);
         let is_fraud = self.schedule_report(leg, receiver)?;
-        if !self.wallets.as_ref().map_or(is_account(leg.payer), |it| it.contains(&leg.payer)) {
+        if self.is_wallet(leg.payee) && matches!(leg.kind.as_str(), "repayment" | "credit") {
+            self.approximate.insert(leg.payee);
+        }
+        if !self.is_wallet(leg.payer) {
             return Ok(None);
+        }
+        let profile = self.profiles.entry(leg.payer).or_default();
+        match leg.kind.as_str() {
+            "repayment" | "service_order" => {
+                profile.observe_hold(minor, at);
+                self.approximate.insert(leg.payer);
+                return Ok(None);
+            }
+            // The ledger does not screen the repayment of a credit line.
+            "credit" => return Ok(None),
+            "post" => self.approximate.extend([leg.payer]),
+            _ => {}
         }
         let is_return = matches!(leg.kind.as_str(), "reversal" | "refund");
         let payment = Payment {
@@ -109,9 +131,8 @@ impl Replay {
             device_enrolled: None,
             payee: receiver.map(|it| PayeeReports::of(&self.listed, it, at)).unwrap_or_default(),
         };
-        let profile = self.profiles.entry(leg.payer).or_default();
         let features = Features::of(&payment, profile);
-        if leg.kind == "post" {
+        if is_return || leg.kind == "post" {
             profile.observe_hold(minor, at);
         } else {
             profile.observe(minor, at);
@@ -123,8 +144,12 @@ impl Replay {
             can_be_stopped: payment.can_be_stopped(),
             is_fraud,
             receiver,
-            is_payee_hidden: receiver.is_none() && hides_payee(leg.payee),
+            is_payee_hidden: receiver.is_none() && !is_return && !is_account(leg.payee),
         }))
+    }
+
+    fn is_wallet(&self, id: AccountId) -> bool {
+        self.wallets.as_ref().map_or(is_account(id), |it| it.contains(&id))
     }
 
     /// True if the leg is reported, sooner or later.
@@ -138,6 +163,11 @@ impl Replay {
             self.coming.insert((reported_at, posting), report);
         }
         Ok(true)
+    }
+
+    /// How many payers' counts and habits may differ from the ledger's.
+    pub(super) fn approximate_wallets(&self) -> usize {
+        self.approximate.iter().filter(|it| self.profiles.contains_key(it)).count()
     }
 
     /// The rows of the reports whose transfer is not in the export.

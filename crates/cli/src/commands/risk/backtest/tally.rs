@@ -8,7 +8,7 @@ use ledger::Currency;
 use products::risk::{Feature, Rules, Score, Verdict};
 use serde::Serialize;
 
-use super::replay::{LACKED, Replayed};
+use super::replay::{LACKED, LACKED_KINDS, Replay, Replayed};
 use crate::commands::risk::lists::rule_name;
 use crate::commands::views::Amount;
 
@@ -69,8 +69,8 @@ impl Outcomes {
 struct RuleOutcomes {
     rule: String,
     is_shadow: bool,
-    /// The features that it reads and the export lacks. With any, it has not run.
-    lacks: BTreeSet<&'static str>,
+    /// What it needs and the export lacks. With any, it has not run.
+    lacks: BTreeSet<String>,
     #[serde(flatten)]
     outcomes: Option<Outcomes>,
 }
@@ -84,6 +84,7 @@ pub(super) struct Summary {
     with_shadow_rules: Outcomes,
     lacked_features: Vec<&'static str>,
     hidden_payees: u64,
+    approximate_wallets: usize,
     unmatched_report_rows: Vec<u64>,
     #[serde(skip)]
     has_reports: bool,
@@ -104,7 +105,10 @@ impl Tally {
         let lacked: Vec<_> = converted.into_iter().chain(LACKED).collect();
         let outcomes = rules.names().enumerate().map(|(place, (name, is_shadow))| {
             let read = rules.features().filter(|(of, it)| *of == place && lacked.contains(it));
-            let lacks: BTreeSet<_> = read.map(|(_, feature)| feature.name()).collect();
+            let kinds = rules.kinds().filter(|(of, it)| *of == place && LACKED_KINDS.contains(it));
+            let kinds = kinds.map(|(_, kind)| format!("kind = {}", kind.name()));
+            let lacks: BTreeSet<_> =
+                read.map(|(_, it)| it.name().to_owned()).chain(kinds).collect();
             let outcomes = lacks.is_empty().then(Outcomes::default);
             RuleOutcomes { rule: name.to_owned(), is_shadow, lacks, outcomes }
         });
@@ -114,7 +118,9 @@ impl Tally {
             has_reports,
             ..Summary::default()
         };
-        Self { rules: rules.without(&lacked), summary }
+        let mut rules = rules.clone();
+        rules.remove(|place| summary.rules.get(place).is_some_and(|it| it.outcomes.is_none()));
+        Self { rules, summary }
     }
 
     pub(super) fn add(&mut self, payment: &Replayed) -> Score {
@@ -137,8 +143,10 @@ impl Tally {
         matches!(self.summary.payments, Count { frauds: 0, honest: 0 })
     }
 
-    pub(super) fn summary(self, unmatched_report_rows: Vec<u64>, has_wallets: bool) -> Summary {
-        Summary { unmatched_report_rows, has_wallets, ..self.summary }
+    pub(super) fn summary(self, replay: &Replay, has_wallets: bool) -> Summary {
+        let (unmatched_report_rows, approximate_wallets) =
+            (replay.unmatched_reports(), replay.approximate_wallets());
+        Summary { unmatched_report_rows, approximate_wallets, has_wallets, ..self.summary }
     }
 }
 
@@ -167,11 +175,14 @@ impl Summary {
 
     /// What the figures leave out.
     fn notes(&self) -> Vec<String> {
-        let mut notes = vec![format!("An export lacks {}.", self.lacked_features.join(", "))];
+        let mut notes = vec![
+            format!("An export lacks {}.", self.lacked_features.join(", ")),
+            "Not scored: top-ups, money to cards, purchases on credit, and debts.".to_owned(),
+        ];
         for RuleOutcomes { rule, lacks, .. } in self.rules.iter().filter(|it| !it.lacks.is_empty())
         {
-            let lacks = lacks.iter().copied().collect::<Vec<_>>().join(", ");
-            notes.push(format!("Not tested: {rule}, which reads {lacks}."));
+            let lacks = lacks.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+            notes.push(format!("Not tested: {rule}, which needs {lacks}."));
         }
         if !self.has_reports {
             notes.push("Without --reports, every payment counts as honest.".to_owned());
@@ -185,9 +196,15 @@ impl Summary {
                 "Reports of transfers that are not in the export: {count}, the first in row {first}."
             ));
         }
-        if self.hidden_payees > 0 {
+        if self.approximate_wallets > 0 {
             notes.push(format!(
-                "Payments scored without their payee's reports: {}. The export shows no single receiver of their charge or offer.",
+                "Wallets whose counts and habits are approximate: {}. They have used a card, credit, a hold or a service order.",
+                self.approximate_wallets
+            ));
+        }
+        if self.hidden_payees > 0 && self.has_reports {
+            notes.push(format!(
+                "Payments scored without their payee's reports: {}. The export shows no single receiver of their charge, offer or envelope.",
                 self.hidden_payees
             ));
         }
