@@ -108,13 +108,14 @@ impl Replay {
         }
         let profile = self.profiles.entry(leg.payer).or_default();
         match leg.kind.as_str() {
-            "repayment" | "service_order" => {
-                profile.observe_hold(minor, at);
+            kind @ ("repayment" | "service_order" | "credit") => {
+                // The ledger does not count the repayment of a credit line.
+                if kind != "credit" {
+                    profile.observe_hold(minor, at);
+                }
                 self.approximate.insert(leg.payer);
                 return Ok(None);
             }
-            // The ledger does not screen the repayment of a credit line.
-            "credit" => return Ok(None),
             "post" => self.approximate.extend([leg.payer]),
             _ => {}
         }
