@@ -26,7 +26,7 @@ pub(super) const fn may_be_payout(entry: &Entry) -> bool {
 pub(super) fn by_reference(planner: &mut Planner<'_>) {
     let Planner { books, rules, currency, known, .. } = *planner;
     let (mut taken, mut unknown) = (HashSet::new(), Vec::new());
-    planner.step(|Open { item, entry, .. }| {
+    planner.step(|Open { item, entry, ruling }| {
         let entry = entry.filter(|_| !item.is_rest())?;
         let mut named = references_in(entry);
         named.retain(|it| books.has(it));
@@ -58,7 +58,9 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
                     return Some(Verdict::Doubt(doubt.among(names)));
                 }
                 taken.extend(names.iter().map(|it| (*it, item.amount > 0)));
-                return Some(match rules.caveat(entry) {
+                let is_wire = !may_be_payout(entry) && ruling.named().is_some();
+                let caveat = is_wire.then(|| "it is not marked as a return, and names a customer".to_owned());
+                return Some(match rules.caveat(entry).or(caveat) {
                     Some(why) => Verdict::Is(shares).proposed(why, names),
                     None => Verdict::Is(shares),
                 });

@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 
 use super::books::{self, Books};
 use super::identity::{Description, Descriptions};
-use super::notifications::DAYS_APART_MAX;
 use super::plan::Plan;
 use super::report::{Doubt, Finding, Kind};
 use super::{balance, gaps, restore};
@@ -60,8 +59,7 @@ impl Lister<'_> {
             );
         }
         for it in books::notified(known) {
-            let is_due =
-                Some(it.movement.date.plus(DAYS_APART_MAX)) <= stated && !contested.contains(it.id);
+            let is_due = Some(it.movement.date) < stated && !contested.contains(it.id);
             let why = "a notification booked it, and no statement has it";
             add(it.movement.date, is_due.then(|| Kind::OnlyInBooks.about(it.id, it.amount, why)));
         }

@@ -19,7 +19,7 @@ use crate::register::{Item, Known, Looks, Mark, Movement, Origin, Record, Share,
 use crate::statement::{Entry, Statement};
 
 /// How far a notification and the statement may differ in a wire's day.
-pub(super) const DAYS_APART_MAX: i16 = 7;
+const DAYS_APART_MAX: i16 = 7;
 const WEEKEND_DAYS: i16 = 3;
 
 /// Lets a notification describe the statement's entries that it surely details.
@@ -132,6 +132,7 @@ fn target(
 /// What a notified payment must not repeat. A reference can show that it may, but never that it does not.
 #[derive(Default)]
 struct Seen {
+    /// With the sign of their amounts, which the bank may correct.
     references: HashSet<(i128, Mark)>,
     /// The amount and day of each item, and its account if it is booked to one.
     bookings: HashSet<(i128, Day, Option<AccountId>)>,
@@ -159,7 +160,7 @@ impl Seen {
     }
 
     fn add(&mut self, amount: i128, date: Day, looks: &Looks, account: Option<AccountId>) {
-        self.references.extend(Self::marks(looks).map(|it| (amount, it)));
+        self.references.extend(Self::marks(looks).map(|it| (amount.signum(), it)));
         self.bookings.insert((amount, date, account));
     }
 
@@ -168,7 +169,7 @@ impl Seen {
     }
 
     fn has(&self, amount: i128, looks: &Looks) -> bool {
-        Self::marks(looks).any(|it| self.references.contains(&(amount, it)))
+        Self::marks(looks).any(|it| self.references.contains(&(amount.signum(), it)))
     }
 
     fn may_have(&self, amount: i128, date: Day, looks: &Looks, account: Option<AccountId>) -> bool {

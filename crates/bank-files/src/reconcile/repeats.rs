@@ -9,8 +9,8 @@ use crate::register::{Known, Looks, Mark, Movement, Origin, Stretch};
 /// A weekend and two holidays.
 const DAYS_APART_MAX: i16 = 4;
 
-/// By amount and bank reference, the movements that the balances do not tell from a statement's entries, each with the first
-/// entry that it may be. Those without a reference are the ones that the bank's references cannot tell apart.
+/// The movements that the balances do not tell from a statement's entries, each with the first entry that it may be. They are
+/// filed by amount and by the bank's or the sender's reference, or by none where the bank's references cannot be compared.
 pub(super) struct Repeats<'a>(HashMap<(i128, Option<Mark>), Alike<'a>>);
 
 type Alike<'a> = Vec<(&'a Movement, usize)>;
@@ -41,8 +41,9 @@ impl<'a> Repeats<'a> {
                 old.format == new.format
                     && (is_next || is_numbered && it.looks.bank_reference.is_some())
             });
-            if !is_told_apart && it.days.meet(new.days.widened(DAYS_APART_MAX)) {
-                all.entry((it.amount, None)).or_default().push((it, first));
+            let mark = if is_told_apart { it.looks.reference.map(Some) } else { Some(None) };
+            if let Some(mark) = mark.filter(|_| it.days.meet(new.days.widened(DAYS_APART_MAX))) {
+                all.entry((it.amount, mark)).or_default().push((it, first));
             }
         }
         Self(all)
@@ -60,7 +61,8 @@ impl<'a> Repeats<'a> {
             self.0.get(&(amount, mark)).into_iter().flatten().filter(move |it| it.1 <= at)
         };
         let same = looks.bank_reference.into_iter().flat_map(move |it| alike(Some(it)));
-        let near = alike(None).filter(move |(it, _)| {
+        let quoting = looks.reference.into_iter().flat_map(move |it| alike(Some(it)));
+        let near = quoting.chain(alike(None)).filter(move |(it, _)| {
             it.days.meet(days.widened(DAYS_APART_MAX))
                 && !it.looks.contradict(looks)
                 && !it.looks.share_bank_reference(looks)

@@ -162,13 +162,14 @@ fn a_wire_that_is_booked_again_on_a_swept_account_is_listed() {
         (["//B1001", "//B1001"], &["ambiguous"][..]),
         (["", ""], &["ambiguous"; 2]),
         (["//B1001", "//B2001"], &[]),
+        (["E2E-1//B1001", "E2E-1//B2001"], &["ambiguous"]),
     ] {
         let mut account = with_rules(sweep);
         for (day, reference, expected) in
             [(6, references[0], &[][..]), (8, references[1], expected)]
         {
             let entries = [
-                (60, &*format!("{WIRE}{reference}"), "#7"),
+                (60, &*format!("NTRF{reference}"), "#7"),
                 (-60, &*format!("{WIRE}//S100{day}"), "116?31DE02"),
             ];
             let text = account.statement(day, &entries);
@@ -226,6 +227,18 @@ fn a_notified_reversal_takes_the_wire_back_once() {
         account.read_camt(sum, &reversal, &[]);
         assert_eq!(account.booked(), "c-7 60, c-7 -60");
     }
+}
+
+#[test]
+fn a_notified_wire_is_credited_once_and_listed_if_a_later_statement_lacks_it() {
+    let mut account = Account::new();
+    account.state(8, &[], &[]);
+    let wire = invoice("CRDT", "", "#7");
+    for entry in [wire.clone(), wire.replace(">60<", ">58<"), wire.replace("INVOICE-1", "INVOI")] {
+        account.read_camt(None, &[entry], &[]);
+    }
+    account.state(10, &[], &["only_in_books"]);
+    assert_eq!(account.booked(), "c-7 60");
 }
 
 /// A status report with one line.
