@@ -36,6 +36,8 @@ pub struct Statement {
     pub number: Option<u64>,
     /// The booked balances, opening and closing, if the file has any.
     pub balances: Option<[Balance; 2]>,
+    /// The file states the opening balance. Otherwise that is worked out from the entries, and checks nothing.
+    pub has_opening: bool,
     /// Only those that the bank has booked.
     pub entries: Vec<Entry>,
 }

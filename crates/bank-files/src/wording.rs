@@ -57,12 +57,12 @@ impl Wording {
         words.map(|(word, mark)| (word, mark.starts_with(END))).collect()
     }
 
-    /// The values of the keys that stand there as whole words, and of the longer keys whose start such a word may be.
-    pub(crate) fn find<'k, T>(&self, keys: &'k BTreeMap<String, T>) -> [Vec<&'k T>; 2] {
-        let (mut whole, mut longer) = (Vec::new(), Vec::new());
+    /// For each place where keys stand as whole words: their values, and those of the longer keys whose start such a word may be.
+    pub(crate) fn find<'k, T>(&self, keys: &'k BTreeMap<String, T>) -> Vec<[Vec<&'k T>; 2]> {
+        let mut places = Vec::new();
         let words = if keys.is_empty() { Vec::new() } else { self.words() };
         for start in 0..words.len() {
-            let (mut piece, mut is_found) = (String::new(), false);
+            let (mut piece, mut whole, mut longer) = (String::new(), Vec::new(), Vec::new());
             for &(word, may_be_cut) in words.iter().skip(start) {
                 piece.push_str(word);
                 let from = keys.range::<str, _>((Bound::Included(&*piece), Bound::Unbounded));
@@ -70,16 +70,14 @@ impl Wording {
                 if begun.peek().is_none() {
                     break;
                 }
-                if let Some((_, value)) = begun.next_if(|(key, _)| **key == piece) {
-                    whole.push(value);
-                    is_found = true;
-                }
-                if is_found && may_be_cut {
+                whole.extend(begun.next_if(|(key, _)| **key == piece).map(|(_, value)| value));
+                if may_be_cut && !whole.is_empty() {
                     longer.extend(begun.take(LONGER_MAX).map(|(_, value)| value));
                 }
             }
+            places.extend((!whole.is_empty()).then_some([whole, longer]));
         }
-        [whole, longer]
+        places
     }
 
     /// The customers' references that are whole and valid, however the bank has broken them up.

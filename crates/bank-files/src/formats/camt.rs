@@ -40,6 +40,7 @@ pub(super) fn read(report: Element<'_>) -> Result<Option<Statement>, Fault> {
         currency,
         number: report.text(&["ElctrncSeqNb"]).parse().ok(),
         balances: None,
+        has_opening: false,
         entries: Vec::new(),
     };
     for element in report.all("Ntry") {
@@ -66,6 +67,7 @@ fn read_balances(report: Element<'_>, statement: &mut Statement) -> Result<(), F
     let mut interim = of("ITBD").collect::<Vec<_>>().into_iter();
     let closing = of("CLBD").next().or_else(|| interim.next_back());
     let opening = of("OPBD").chain(of("PRCD")).chain(interim).next();
+    statement.has_opening = opening.is_some() && closing.is_some();
     let balance = |it: Element<'_>| {
         Ok(Balance { date: date(it.need("Dt")?)?, amount: signed(it, statement.currency)? })
     };
@@ -195,7 +197,9 @@ const fn has_amount(entry: &Entry, unsigned: i128) -> bool {
 }
 
 fn own_amount(detail: Element<'_>, currency: Currency) -> Option<i128> {
-    let amounts = ["Amt", "AmtDtls/TxAmt/Amt"].into_iter().filter_map(|path| detail.find(path));
+    let amounts = ["Amt", "AmtDtls/TxAmt/Amt", "AmtDtls/InstdAmt/Amt"]
+        .into_iter()
+        .filter_map(|path| detail.find(path));
     amounts.map(|it| amount(it, currency)).find_map(Result::ok)
 }
 

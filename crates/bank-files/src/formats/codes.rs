@@ -14,14 +14,12 @@ pub(super) fn read_iso(entry: &mut Entry, family: &str, kind: &str) {
     let mut is_known = true;
     match family {
         "RDDT" | "IDDT" | "CCRD" | "ICHQ" => entry.nature = Nature::Collection,
-        "" | "RCDT" | "ICDT" | "RRCT" | "IRCT" | "RCCN" | "ICCN" | "ACCB" | "CNTR" | "NTAV" => {}
+        "" | "RCDT" | "ICDT" | "RRCT" | "IRCT" | "RCCN" | "ICCN" | "ACCB" | "CNTR" | "NTAV"
+        | "MCOP" | "MDOP" | "OPCL" | "OTHR" => {}
         _ => is_known = false,
     }
     match kind {
-        "CHRG" | "FEES" | "COMM" | "INTR" => {
-            entry.nature = Nature::Charge;
-            return;
-        }
+        "CHRG" | "FEES" | "COMM" | "INTR" => entry.nature = Nature::Charge,
         "RRTN" | "RPCR" | "ARET" | "AREV" | "UPDD" | "PRDD" | "RCDD" | "UPCQ" | "UPCT" => {
             entry.is_return = true;
         }
@@ -35,7 +33,7 @@ pub(super) fn read_iso(entry: &mut Entry, family: &str, kind: &str) {
         "ICDT" | "IRCT" | "RDDT" => entry.amount > 0,
         _ => false,
     };
-    if is_other_way && !entry.is_return {
+    if is_other_way && !entry.is_return && entry.nature != Nature::Charge {
         entry.contradiction = Some(WRONG_SIDE);
     }
     if !is_known {
@@ -67,7 +65,11 @@ pub(super) fn read_swift(entry: &mut Entry, code: &str) {
 pub(super) fn read_german(entry: &mut Entry, code: &str) {
     entry.unknown_code = None;
     match code.parse::<u16>() {
-        Ok(20 | 51..=54 | 116..=119 | 152..=157 | 163..=169 | 177 | 201 | 202 | 206) => {}
+        Ok(20 | 51..=54 | 116..=119 | 152..=157 | 163..=169 | 177 | 201 | 202 | 206) => {
+            if entry.nature == Nature::Charge {
+                entry.contradiction = Some("its codes are those of a fee and of a transfer");
+            }
+        }
         Ok(9 | 59 | 108 | 109 | 159 | 160 | 181 | 184 | 899) => entry.is_return = true,
         Ok(79 | 188 | 189 | 191 | 192 | 194..=198) => entry.nature = Nature::Batch,
         Ok(5 | 104..=107 | 171 | 174) => entry.nature = Nature::Collection,

@@ -93,6 +93,7 @@ impl Reader {
                     currency,
                     number: self.number.take(),
                     balances: Some([opening; 2]),
+                    has_opening: true,
                     entries: Vec::new(),
                 });
             }
@@ -297,7 +298,9 @@ fn read_code_words<'a>(entry: &mut Entry, lines: impl Iterator<Item = &'a str>) 
         text.push_str(line);
         text.push_str(if is_wrapped { "" } else { " " });
     }
-    if let Some((_, rest)) = text.split_once("/IBAN/").or(text.split_once("/CNTP/")) {
+    // The sender writes what follows `/REMI/`.
+    let head = text.split("/REMI/").next().unwrap_or_default();
+    if let Some((_, rest)) = head.split_once("/IBAN/").or(head.split_once("/CNTP/")) {
         entry.party_account = squeeze(rest.split('/').next().unwrap_or_default());
     }
     text

@@ -82,12 +82,12 @@ impl Status {
         })
     }
 
-    fn is_acceptance(&self) -> bool {
+    pub(crate) fn is_acceptance(&self) -> bool {
         matches!(&*self.code, "ACTC" | "ACCP" | "ACFC" | "ACSP" | "ACWC" | "ACSC" | "ACCC" | "PART")
     }
 
     /// Whether it says that some payments have failed, without saying which.
-    fn is_mixed(&self) -> bool {
+    pub(crate) fn is_mixed(&self) -> bool {
         matches!(&*self.code, "PART" | "RVCM")
     }
 
@@ -104,7 +104,12 @@ impl Status {
         reason_codes.truncate(FINAL_REASONS.len() + 1);
         let is_paid = |code: &str| matches!(code, "ACSC" | "ACCC");
         let is_contradicted = match &own {
-            Some(own) => is_paid(own) && self.code == "RJCT",
+            Some(own) if *own == self.code => false,
+            Some(own) if self.code == "RJCT" => is_paid(own),
+            Some(own) => {
+                own == "RJCT" && is_paid(&self.code)
+                    || matches!(self.verdict(), Verdict::Unclear(_))
+            }
             None => is_paid(&self.code) && !reason.is_empty(),
         };
         Self {

@@ -79,6 +79,7 @@ pub(super) fn read(rows: &[Record]) -> Result<Vec<Statement>, Fault> {
         currency,
         number: None,
         balances: None,
+        has_opening: false,
         entries,
     };
     Ok(merchants.into_iter().map(statement).collect())

@@ -51,7 +51,9 @@ pub(super) async fn deliver(
     let may_be_sent = may_have_appeared || mirror.has(&begun(name)).await?;
     if payouts.iter().any(|it| !it.is_held() || it.hold().remaining != it.amount()) {
         return Ok(Delivery::Withheld("some of its holds have ended"));
-    } else if Milestone::Accepted.is_reached(mirror, name).await? {
+    } else if Milestone::Received.is_reached(mirror, name).await?
+        || Milestone::Accepted.is_reached(mirror, name).await?
+    {
         return Ok(Delivery::Withheld("the bank has it"));
     } else if may_be_sent && may_be_at_bank(&register.known, &payouts) {
         return Ok(Delivery::Withheld("an entry that is not settled may pay or return it"));

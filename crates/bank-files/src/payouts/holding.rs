@@ -28,10 +28,10 @@ pub(super) async fn find(mirror: &Mirror, row: &Row) -> Result<Option<Payout>, F
 }
 
 fn check_unchanged(mirror: &Mirror, terms: &Terms, hold: &Hold, row: &Row) -> Result<(), Failure> {
-    // Once a payout has ended, its payee may move. Until then, the user may think that a new address reaches the bank.
-    let essence = |mut it: Details| {
-        it.payee.address.take_if(|_| hold.state != HoldState::Active);
-        it
+    // Once a payout has ended, a table may gain an address or a reference. Until then, the user may think that they reach the bank.
+    let essence = |it: Details| match hold.state {
+        HoldState::Active => it,
+        _ => Details { payee: Party { address: None, ..it.payee }, reference: String::new(), ..it },
     };
     let stored = terms.details(hold).map(essence);
     if (&terms.payer, terms.amount) == (&row.terms.payer, row.terms.amount)

@@ -13,7 +13,8 @@
 //! | `ORDER` | The order's header, and the payouts that it tries to claim |
 //! | `ORDER/begun` | The draft that is renamed to be its file |
 //! | `ORDER/written` | Its file has reached the disk |
-//! | `ORDER/accepted` | The bank has it |
+//! | `ORDER/received`, `ORDER/accepted` | The bank has answered it, or means to pay it |
+//! | `PAYOUT/rejected`, `PAYOUT/dismissed` | A status report has released it, or a person has confirmed that |
 
 mod delivery;
 mod filing;

@@ -86,29 +86,43 @@ pub(super) struct Order {
     pub(super) is_sepa: Option<bool>,
 }
 
+/// What has happened to an order or a payout.
 #[derive(Clone, Copy)]
 pub(crate) enum Milestone {
     Written,
+    /// A status report has named the order.
+    Received,
     Accepted,
+    /// A status report has released the payout.
+    Rejected,
+    /// A person has confirmed that.
+    Dismissed,
 }
 
 impl Milestone {
-    fn name(self, order: &str) -> String {
+    fn name(self, reference: &str) -> String {
         format!(
-            "{order}/{}",
+            "{reference}/{}",
             match self {
                 Self::Written => "written",
+                Self::Received => "received",
                 Self::Accepted => "accepted",
+                Self::Rejected => "rejected",
+                Self::Dismissed => "dismissed",
             }
         )
     }
 
-    pub(crate) async fn reach(self, mirror: &Mirror, order: &str) -> Result<(), Failure> {
-        mirror.put(&self.name(order), &true).await.map(drop)
+    pub(crate) async fn reach(self, mirror: &Mirror, reference: &str) -> Result<(), Failure> {
+        mirror.put(&self.name(reference), &true).await.map(drop)
     }
 
-    pub(crate) async fn is_reached(self, mirror: &Mirror, order: &str) -> Result<bool, Failure> {
-        mirror.has(&self.name(order)).await
+    pub(crate) async fn is_reached(
+        self,
+        mirror: &Mirror,
+        reference: &str,
+    ) -> Result<bool, Failure> {
+        mirror.has(&self.name(reference)).await
     }
 }
 

@@ -3,7 +3,7 @@
 use app::exit::Failure;
 use client::HoldState;
 
-use super::order::{Order, Payout};
+use super::order::{Milestone, Order, Payout};
 use super::party::Party;
 use crate::cluster::{Command, Hold, Outcome};
 use crate::day::Day;
@@ -226,7 +226,10 @@ impl Standing {
         let blocked = |why: &str| Ok(self.explained(Progress::blocked(why)));
         match (verdict, self.state()) {
             (Verdict::Settled, "held") => self.post(mirror, day).await,
-            (Verdict::Rejected, "held") => self.release(mirror).await,
+            (Verdict::Rejected, "held") => {
+                Milestone::Rejected.reach(mirror, self.reference()).await?;
+                self.release(mirror).await
+            }
             (Verdict::Unclear(why), "held") => {
                 let why = format!(
                     "{why}, so it stays held; ask the bank, and do not pay it under a new id"

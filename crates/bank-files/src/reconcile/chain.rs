@@ -25,6 +25,8 @@ pub(super) enum Place {
     Inside(Range<usize>),
     /// The balances allow both.
     Either,
+    /// So do they here, but the bank has numbered the two statements apart.
+    Disputed,
     /// The balances do not meet, or there are none.
     Unknown,
 }
@@ -115,6 +117,7 @@ impl<'a> Chain<'a> {
                 if nests { Place::Either } else { Place::Outside }
             }
             (count, _) if count == overlaps.len() => Place::Inside(all),
+            _ if old.is_numbered_apart(self.new) => Place::Disputed,
             _ => Place::Either,
         }
     }
@@ -172,7 +175,7 @@ fn whole_days(stretch: &Stretch, range: &Range<usize>) -> Range<usize> {
 /// Whether what one statement has on these days could be part of what the other has, in any order.
 fn may_nest(old: &Stretch, new: &Stretch, days: Days) -> bool {
     // Statements that the bank has numbered one after the other do not overlap in part of a day.
-    if old.format == new.format && old.number.zip(new.number).is_some_and(|(a, b)| a != b) {
+    if old.is_numbered_apart(new) {
         return false;
     }
     let part = |it: &Stretch| {

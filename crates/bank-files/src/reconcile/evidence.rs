@@ -65,7 +65,8 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
                     None => Verdict::Is(shares),
                 });
             }
-            None if is_drawn => return None,
+            // A fee may quote its payout, and is smaller.
+            None if is_drawn && free(&named).iter().all(|it| it.amount() > item.amount.abs()) => return None,
             _ => {}
         }
         // Another business that uses paycore sends its wires with such references, too.

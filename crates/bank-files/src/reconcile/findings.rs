@@ -64,7 +64,11 @@ impl Lister<'_> {
             add(it.movement.date, is_due.then(|| Kind::OnlyInBooks.about(it.id, it.amount, why)));
         }
         for it in self.books.payouts.values().filter(|it| it.is_open()) {
-            let finding = self.about_payout(it, stated);
+            let is_contested =
+                contested.contains(it.reference()) || contested.contains(&*it.payout.order);
+            let finding = self
+                .about_payout(it, stated)
+                .filter(|it| it.kind != Kind::Overdue || !is_contested);
             add(
                 it.earliest,
                 finding.map(|finding| Finding { date: Some(it.due.to_string()), ..finding }),

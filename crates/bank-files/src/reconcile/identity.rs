@@ -67,16 +67,18 @@ pub(super) fn identify<'a>(
     let same = fates.iter().filter_map(|it| if let Fate::Same(id) = it { Some(id) } else { None });
     let found: HashSet<_> = same.chain(&counted).cloned().collect();
     if fates.iter().any(|it| matches!(it, Fate::New { .. })) {
-        let is_numbered = lines.iter().all(|it| it.looks.bank_reference.is_some());
-        let repeats = Repeats::new(known, &mut chain, &stretch, &found, is_numbered);
+        let has_references = lines.iter().all(|it| it.looks.bank_reference.is_some());
+        let repeats = Repeats::new(known, &mut chain, &stretch, &found, has_references);
         for (at, (line, fate)) in lines.iter().zip(&mut fates).enumerate() {
-            if let Fate::New { rivals } = fate
-                && rivals.is_empty()
-            {
-                rivals.extend(
-                    repeats.of(at, line.entry.amount, line.days, &line.looks).take(CANDIDATES_MAX),
-                );
-            }
+            let Fate::New { rivals } = fate else { continue };
+            let parts =
+                line.entry.parts.iter().map(|it| (it.amount, Looks::of(it, statement.format)));
+            let mut all = [(line.entry.amount, line.looks)]
+                .into_iter()
+                .chain(parts)
+                .filter(|_| rivals.is_empty());
+            let rival = all.find_map(|(amount, looks)| repeats.of(at, amount, line.days, &looks));
+            rivals.extend(rival);
         }
     }
     descriptions.counted.extend(counted);
@@ -92,8 +94,8 @@ pub(super) fn identify<'a>(
             Fate::Same(id) => id,
             Fate::Counted => continue,
             Fate::New { mut rivals } => {
-                // Without balances, nothing shows that a file's equal entries are two.
-                rivals.extend(firsts.get(&twin).filter(|_| stretch.opening.is_none()).cloned());
+                // Without both balances, nothing shows that a file's equal entries are two.
+                rivals.extend(firsts.get(&twin).filter(|_| !statement.has_opening).cloned());
                 let id = known.next_id(date, &mut serials);
                 let origin = Origin::Statement { stretch: stretch.id, step, rivals };
                 let amount = entry.amount;
@@ -262,6 +264,7 @@ impl<'a> Pairing<'a> {
                     && match place {
                         Place::Inside(range) => range.contains(at),
                         // Where the balances allow a second, equal entry, only the bank can say that it is the first.
+                        Place::Disputed => false,
                         Place::Either if !it.looks.is_single => false,
                         _ => line.looks.share_bank_reference(&it.looks),
                     }

@@ -1,4 +1,4 @@
-//! Finds the known movements that an entry may repeat under another day, as when a bank books Saturday's wires again on Monday.
+//! Finds the known payments that an entry may repeat under another day, as when a bank books Saturday's wires again on Monday.
 
 use std::collections::{HashMap, HashSet};
 
@@ -9,64 +9,68 @@ use crate::register::{Known, Looks, Mark, Movement, Origin, Stretch};
 /// A weekend and two holidays.
 const DAYS_APART_MAX: i16 = 4;
 
-/// The movements that the balances do not tell from a statement's entries, each with the first entry that it may be. They are
-/// filed by amount and by the bank's or the sender's reference, or by none where the bank's references cannot be compared.
-pub(super) struct Repeats<'a>(HashMap<(i128, Option<Mark>), Alike<'a>>);
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Key {
+    BankReference(i128, Mark),
+    /// The sender's reference, or the whole text.
+    Words(i128, Mark),
+    Amount(i128),
+    /// A batch of this sign whose payments are not listed.
+    Sum(i128),
+}
 
-type Alike<'a> = Vec<(&'a Movement, usize)>;
+/// The payments that the balances do not tell from a statement's entries. Each has its movement, and the first entry that it may be.
+pub(super) struct Repeats<'a>(HashMap<Key, Vec<(&'a Looks, &'a Movement, usize)>>);
 
 impl<'a> Repeats<'a> {
-    /// `found` has the movements that the statement lists anyway. `is_numbered` says that each entry has a bank reference.
+    /// `found` has the movements that the statement lists anyway. `has_references` says that each entry has the bank's.
     pub(super) fn new(
         known: &'a Known,
         chain: &mut Chain<'_>,
         new: &Stretch,
         found: &HashSet<String>,
-        is_numbered: bool,
+        has_references: bool,
     ) -> Self {
         let mut all = HashMap::<_, Vec<_>>::new();
-        for it in known
-            .movements
-            .values()
-            .filter(|it| !found.contains(&it.id) && !known.is_repeat(&it.id))
-        {
+        let others = known.movements.values().filter(|it| !found.contains(&it.id));
+        for it in others.filter(|it| !known.is_repeat(&it.id)) {
             let Origin::Statement { stretch, .. } = it.origin else { continue };
             let Some(first) = chain.first_repeat(it) else { continue };
-            if it.looks.bank_reference.is_some() {
-                all.entry((it.amount, it.looks.bank_reference)).or_default().push((it, first));
-            }
-            // Another format may have other references, and other numbers for its statements.
-            let is_told_apart = known.stretches.get(&stretch).is_some_and(|old| {
-                let is_next = old.number.zip(new.number).is_some_and(|(one, other)| one != other);
-                old.format == new.format
-                    && (is_next || is_numbered && it.looks.bank_reference.is_some())
-            });
-            let mark = if is_told_apart { it.looks.reference.map(Some) } else { Some(None) };
-            if let Some(mark) = mark.filter(|_| it.days.meet(new.days.widened(DAYS_APART_MAX))) {
-                all.entry((it.amount, mark)).or_default().push((it, first));
+            let old = known.stretches.get(&stretch);
+            // Another format may have other references.
+            let is_comparable = has_references
+                && it.looks.bank_reference.is_some()
+                && old.is_some_and(|it| it.format == new.format);
+            let is_apart = is_comparable || old.is_some_and(|it| it.is_numbered_apart(new));
+            let is_near = it.days.meet(new.days.widened(DAYS_APART_MAX));
+            let parts = Vec::from_iter(known.parts_of(&it.id).map(|it| (it.amount, &it.looks)));
+            let is_sum = it.looks.is_batch && parts.is_empty();
+            for (amount, looks) in parts.into_iter().chain([(it.amount, &it.looks)]) {
+                let near = [
+                    looks.reference.map(|it| Key::Words(amount, it)),
+                    looks.text.filter(|_| !is_comparable).map(|it| Key::Words(amount, it)),
+                    (!is_apart).then_some(Key::Amount(amount)),
+                    (!is_apart && is_sum).then_some(Key::Sum(amount.signum())),
+                ];
+                let own = looks.bank_reference.map(|it| Key::BankReference(amount, it));
+                for key in near.into_iter().flatten().filter(|_| is_near).chain(own) {
+                    all.entry(key).or_default().push((looks, it, first));
+                }
             }
         }
         Self(all)
     }
 
-    /// The ids of the movements that the entry at this position may repeat.
-    pub(super) fn of(
-        &self,
-        at: usize,
-        amount: i128,
-        days: Days,
-        looks: &Looks,
-    ) -> impl Iterator<Item = String> {
-        let alike = move |mark| {
-            self.0.get(&(amount, mark)).into_iter().flatten().filter(move |it| it.1 <= at)
-        };
-        let same = looks.bank_reference.into_iter().flat_map(move |it| alike(Some(it)));
-        let quoting = looks.reference.into_iter().flat_map(move |it| alike(Some(it)));
-        let near = quoting.chain(alike(None)).filter(move |(it, _)| {
-            it.days.meet(days.widened(DAYS_APART_MAX))
-                && !it.looks.contradict(looks)
-                && !it.looks.share_bank_reference(looks)
+    /// The id of a movement that a payment of the entry at this position may repeat.
+    pub(super) fn of(&self, at: usize, amount: i128, days: Days, looks: &Looks) -> Option<String> {
+        let alike = |key| self.0.get(&key).into_iter().flatten().filter(move |it| it.2 <= at);
+        let same =
+            looks.bank_reference.into_iter().flat_map(|it| alike(Key::BankReference(amount, it)));
+        let words = looks.reference.into_iter().chain(looks.text).map(|it| Key::Words(amount, it));
+        let near = words.chain([Key::Amount(amount), Key::Sum(amount.signum())]).flat_map(alike);
+        let near = near.filter(|(old, it, _)| {
+            it.days.meet(days.widened(DAYS_APART_MAX)) && !old.contradict(looks)
         });
-        same.chain(near).map(|(it, _)| it.id.clone())
+        same.chain(near).next().map(|(_, it, _)| it.id.clone())
     }
 }

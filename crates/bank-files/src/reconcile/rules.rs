@@ -60,6 +60,8 @@ struct Evidence {
     named: BTreeSet<AccountId>,
     /// By longer words, if the bank has cut its text.
     possible: BTreeSet<AccountId>,
+    /// Those that each place in its text may mean, if it names any.
+    common: Option<BTreeSet<AccountId>>,
     /// The only account for which a person has confirmed its counterparty.
     confirmed: Option<AccountId>,
     /// Its text has something like a reference that is nobody's.
@@ -146,15 +148,13 @@ impl<'a> Rules<'a> {
             return Ruling::unlisted();
         }
         let is_credit = (entry.amount > 0) != entry.is_return;
-        let Evidence { proven, named, possible, confirmed, has_fragment } =
+        let Evidence { proven, named, possible, common, confirmed, has_fragment } =
             self.evidence(entry, is_credit);
-        let is_own_text = entry.is_verbatim || entry.nature == Nature::Charge;
-        let is_whole = is_own_text || possible.is_subset(&named);
+        let is_own_text = entry.is_verbatim || entry.nature == Nature::Charge && !is_credit;
+        let is_whole = entry.is_verbatim || possible.is_subset(&named);
         let (account, objection) = match (only(&proven), only(&named)) {
             _ if proven.is_empty() && named.is_empty() => return self.fallback(entry, is_credit),
-            (Some(it), _) if named.is_empty() || named.contains(&it) || possible.contains(&it) => {
-                (it, None)
-            }
+            (Some(it), _) if common.is_none_or(|all| all.contains(&it)) => (it, None),
             (None, Some(it)) if proven.is_empty() && is_whole => (
                 it,
                 (!is_own_text && confirmed != Some(it))
@@ -187,18 +187,23 @@ impl<'a> Rules<'a> {
                 .as_ref()
                 .is_none_or(|own| party.is_empty() || own == party && rule.text.is_some())
         };
-        let [whole, longer] = entry
-            .wording
-            .find(&side.by_text)
-            .map(|all| all.into_iter().flatten().filter(applies).collect::<Vec<_>>());
-        let [named, possible] = [&whole, &longer].map(|all| all.iter().map(|it| it.0).collect());
-        let mut found = Evidence { named, possible, ..Evidence::default() };
-
-        let mut references = Vec::new();
-        for (account, rule) in whole.into_iter().filter(|_| longer.is_empty()) {
-            if let Some(text) = rule.text.as_ref().filter(|it| is_structured_reference(it)) {
-                found.proven.insert(*account);
-                references.push(text.clone());
+        let (mut found, mut references) = (Evidence::default(), Vec::new());
+        for place in entry.wording.find(&side.by_text) {
+            let [whole, longer] =
+                place.map(|all| Vec::from_iter(all.into_iter().flatten().filter(applies)));
+            for (account, rule) in &whole {
+                let text = rule
+                    .text
+                    .as_ref()
+                    .filter(|it| longer.is_empty() && is_structured_reference(it));
+                found.proven.extend(text.map(|_| account));
+                references.extend(text.cloned());
+            }
+            if !whole.is_empty() {
+                found.named.extend(whole.iter().map(|it| it.0));
+                found.possible.extend(longer.iter().map(|it| it.0));
+                let all: BTreeSet<_> = whole.iter().chain(&longer).map(|it| it.0).collect();
+                found.common = Some(found.common.map_or_else(|| all.clone(), |it| &it & &all));
             }
         }
         if is_credit {
@@ -234,7 +239,10 @@ impl<'a> Rules<'a> {
 
     fn fallback(&self, entry: &Entry, is_credit: bool) -> Ruling {
         let side = self.side(is_credit);
-        let is_own = entry.is_verbatim || entry.nature == Nature::Charge;
+        // Interest has no sender.
+        let is_banks =
+            entry.nature == Nature::Charge && (!is_credit || entry.party_account.is_empty());
+        let is_own = entry.is_verbatim || is_banks;
         if !is_own && entry.amount < 0 && !entry.is_return {
             let Evidence { proven, named, .. } = self.evidence(entry, true);
             if !proven.is_empty() || !named.is_empty() {

@@ -1,5 +1,7 @@
 //! Records a person's answer to a finding, and carries it out.
 
+use std::collections::BTreeSet;
+
 use app::exit::Failure;
 use client::AccountId;
 
@@ -8,8 +10,8 @@ use super::report::Report;
 use super::run::Run;
 use super::{gaps, restore, senders};
 use crate::day::Day;
-use crate::mirror::Mirror;
-use crate::payouts::Standing;
+use crate::mirror::{Mirror, each};
+use crate::payouts::{Milestone, Standing};
 use crate::profile::{Profile, Resolve};
 use crate::register::{Action, Item, Known, Record, Share, Target};
 
@@ -190,6 +192,20 @@ async fn dismiss(run: &mut Run<'_>, books: &Books, id: &str) -> Result<(), Failu
         );
         return Err(refusal(cause).with_hint("settle its debit with --with"));
     }
+    if let Some(first) = payouts.first() {
+        let order = books.named(&first.payout.order).into_iter().filter(|it| it.is_open());
+        let amounts =
+            payouts.iter().map(|it| it.amount()).chain([order.map(Standing::amount).sum()]);
+        let amounts: BTreeSet<_> = amounts.collect();
+        let mut debits = known.open_items().filter(|it| it.movement.days.1 >= first.earliest);
+        if let Some(debit) = debits.find(|it| amounts.contains(&-it.amount)) {
+            let cause = format!("the debit {} may pay {id}", debit.id);
+            return Err(refusal(cause).with_hint("settle that debit first"));
+        }
+    }
+    let all = Standing::read_all(mirror, id).await?;
+    let released: Vec<_> = all.iter().filter(|it| it.is_released()).collect();
+    each(&released, async |it| Milestone::Dismissed.reach(mirror, it.reference()).await).await?;
     for it in &payouts {
         if let Some(why) = it.release(mirror).await?.obstacle {
             return Err(refusal(why));
@@ -202,7 +218,7 @@ async fn dismiss(run: &mut Run<'_>, books: &Books, id: &str) -> Result<(), Failu
         || gaps::find(&run.register, mirror.currency).iter().any(|it| it.id == id);
     if is_listed {
         run.register.known.add(Record::Dismissed { id: id.to_owned() });
-    } else if payouts.is_empty() {
+    } else if payouts.is_empty() && released.is_empty() {
         return Err(not_listed("finding", id));
     }
     Ok(())

@@ -10,7 +10,7 @@ use super::report::{Finding, Kind, Report};
 use super::rules::Rules;
 use crate::formats::{Status, StatusReport, Verdict};
 use crate::mirror::{Mirror, each};
-use crate::payouts::{Milestone, Standing, is_of_our_form};
+use crate::payouts::{Milestone, Progress, Standing, is_of_our_form};
 use crate::register::Unknown;
 use crate::statement::Statement;
 
@@ -28,31 +28,14 @@ pub(super) async fn answer(
     all: &[(&str, &StatusReport)],
     report: &mut Report,
 ) -> Result<Unanswered, Failure> {
-    let (order, mut left) = (&statuses.order, Unanswered::default());
+    let order = &statuses.order;
     let members = Standing::read_all(mirror, &order.reference).await?;
     let listed =
         each(&statuses.payments, async |it| Standing::read_all(mirror, &it.reference).await)
             .await?;
-    let absent = statuses
-        .payments
-        .iter()
-        .zip(&listed)
-        .filter(|(it, found)| found.is_empty() && !it.reference.is_empty());
-    let is_order_absent = members.is_empty()
-        && (statuses.payments.iter().all(|it| it.reference.is_empty())
-            || is_of_our_form(&order.reference));
-    for status in absent.map(|(it, _)| it).chain(is_order_absent.then_some(order)) {
-        let reference = status.reference.clone();
-        if !is_of_our_form(&reference) {
-            let finding =
-                finding(file, status, Kind::OnlyAtBank, "no payout or order has this reference");
-            left.findings.push(finding);
-        } else if status.verdict() != Verdict::Rejected {
-            left.unknown.push(Unknown { reference, date: mirror.today(), item: None });
-        }
-    }
+    let mut left = unanswered(mirror, file, statuses, &members, &listed);
     let work = verdicts(mirror, statuses, members, listed);
-    let orders: BTreeSet<_> = work.values().map(|(it, ..)| it.payout.order.as_str()).collect();
+    let mut orders: BTreeSet<_> = work.values().map(|(it, ..)| it.payout.order.as_str()).collect();
     let is_related = |other: &StatusReport| {
         orders.contains(other.order.reference.as_str())
             || other.payments.iter().any(|it| work.contains_key(&it.reference))
@@ -63,6 +46,16 @@ pub(super) async fn answer(
         is_accepted |= Milestone::Accepted.is_reached(mirror, it).await?;
     }
     let steps = each(work.values(), async |(it, status, verdict)| {
+        if it.is_released()
+            && status.is_acceptance()
+            && !status.is_mixed()
+            && Milestone::Rejected.is_reached(mirror, it.reference()).await?
+            && !Milestone::Dismissed.is_reached(mirror, it.reference()).await?
+        {
+            return Ok(Progress::blocked(
+                "another report has released it; dismiss this once the bank confirms that it will not pay",
+            ));
+        }
         let day = statuses.created.map_or(it.due, |day| day.max(it.earliest));
         let verdict = match verdict {
             Verdict::Rejected if is_accepted && it.is_held() => {
@@ -84,18 +77,35 @@ pub(super) async fn answer(
         }
     }
     // This comes last, so that a report which accepts a part of an order can release the rest.
-    let own = Some(order.reference.as_str()).filter(|it| is_of_our_form(it));
-    for it in orders
-        .iter()
-        .copied()
-        .chain(own)
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .filter(|_| statuses.accepts())
-    {
-        Milestone::Accepted.reach(mirror, it).await?;
-    }
+    orders.extend(Some(order.reference.as_str()).filter(|it| is_of_our_form(it)));
+    let milestone = if statuses.accepts() { Milestone::Accepted } else { Milestone::Received };
+    each(orders, async |it| milestone.reach(mirror, it).await).await?;
     Ok(left)
+}
+
+/// The payments and the order that the cluster lacks.
+fn unanswered(
+    mirror: &Mirror,
+    file: &str,
+    StatusReport { order, payments, .. }: &StatusReport,
+    members: &[Standing],
+    listed: &[Vec<Standing>],
+) -> Unanswered {
+    let named = payments.iter().zip(listed).filter(|(it, _)| !it.reference.is_empty());
+    let is_order_absent =
+        members.is_empty() && (named.clone().next().is_none() || is_of_our_form(&order.reference));
+    let absent = named.filter(|(_, found)| found.is_empty()).map(|(it, _)| it);
+    let mut left = Unanswered::default();
+    for status in absent.chain(is_order_absent.then_some(order)) {
+        let reference = status.reference.clone();
+        if !is_of_our_form(&reference) {
+            let why = "no payout or order has this reference";
+            left.findings.push(finding(file, status, Kind::OnlyAtBank, why));
+        } else if status.verdict() != Verdict::Rejected {
+            left.unknown.push(Unknown { reference, date: mirror.today(), item: None });
+        }
+    }
+    left
 }
 
 fn finding(file: &str, status: &Status, kind: Kind, why: &str) -> Finding {

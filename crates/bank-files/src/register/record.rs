@@ -67,6 +67,11 @@ impl Stretch {
         Some(self.opening? + self.steps.iter().map(|it| it.amount).sum::<i128>())
     }
 
+    /// Whether the bank has numbered the two as different statements.
+    pub(crate) fn is_numbered_apart(&self, other: &Self) -> bool {
+        self.format == other.format && self.number.zip(other.number).is_some_and(|(a, b)| a != b)
+    }
+
     pub(crate) fn days_of(&self, step: &Step) -> Days {
         step.booked.map_or(self.days, Days::from)
     }

@@ -70,7 +70,12 @@ impl Sample {
             count += changes.min(1);
             files.push(File { text: file.text.clone(), ..changed });
             if !file.name.starts_with("status") && rng.random_bool(share / 8.0) {
-                let text = redate(&file.text, rng.random_range(1..4));
+                let mut text = redate(&file.text, rng.random_range(1..4));
+                if rng.random_bool(0.5) {
+                    text = text
+                        .replace(":28C:", ":28C:9")
+                        .replace("<ElctrncSeqNb>", "<ElctrncSeqNb>9");
+                }
                 files.push(File { name: format!("{}again", file.name), text, ..File::default() });
                 count += 1;
             }

@@ -37,7 +37,14 @@ fn no_credit_passes_the_closing_balance() {
     account.state(8, &wire, &[]);
     // The bank issues the same statement again under the next day's date.
     account.balance = 2 * FUNDS;
-    account.state(9, &wire, &["not_booked", "missing_statement"]);
+    account.state(9, &wire, &["ambiguous", "missing_statement"]);
+    // Nor does a wire that is unlike it fit.
+    account.balance = 2 * FUNDS;
+    account.state(
+        10,
+        &[(5, "NTRFNONREF", "#7")],
+        &["ambiguous", "not_booked", "missing_statement", "missing_statement"],
+    );
     assert_eq!(account.booked(), "c-10 60");
 }
 
@@ -171,6 +178,7 @@ fn a_debit_without_a_reference_is_only_proposed_for_a_payout() {
     let findings = held.state(10, &debit, &["proposed"]);
     assert_eq!((held.booked().as_str(), held.memory.held()), ("", 700));
     let payout = [values(&order, "<EndToEndId>")[0].to_owned()];
+    assert!(!held.memory.settle(&payout[0], &[], None), "the bank may have paid it");
     for account in ["seller", "fees"] {
         assert!(!held.memory.settle(id(&findings[0]), &[], Some(account)), "its hold would stay");
     }

@@ -34,10 +34,11 @@ fn a_reference_proves_however_it_is_broken_up_and_only_if_it_is_whole() {
         reference[..19].to_owned(),
         format!("{reference} and #88"),
         format!("{reference} for C-7"),
+        format!("C-10 {reference} 60,00 C-1042 840,00"),
     ];
     let entries =
         Vec::from_iter((1..).zip(&texts).map(|(amount, text)| (amount, WIRE, text.as_str())));
-    let findings = account.state(9, &entries, &["proposed", "ambiguous", "ambiguous"]);
+    let findings = account.state(9, &entries, &["proposed", "ambiguous", "ambiguous", "ambiguous"]);
     assert_eq!(
         (account.booked(), candidates(&findings[0])),
         ("c-10 1, c-10 2".into(), "acc_suspense".into())
@@ -172,7 +173,9 @@ fn a_wire_that_is_booked_again_on_a_swept_account_is_listed() {
                 (60, &*format!("NTRF{reference}"), "#7"),
                 (-60, &*format!("{WIRE}//S100{day}"), "116?31DE02"),
             ];
-            let text = account.statement(day, &entries);
+            let text = account
+                .statement(day, &entries)
+                .replace(":60F:", &format!(":28C:{}/1\n:60F:", day / 2));
             account.read(&text, expected);
         }
         assert_eq!(
@@ -186,6 +189,22 @@ fn a_wire_that_is_booked_again_on_a_swept_account_is_listed() {
     [6, 8]
         .into_iter()
         .for_each(|day| drop(account.state(day, &[(60, "NTRFNONREF//B1001", "#7")], &[])));
+}
+
+#[test]
+fn so_is_one_that_comes_again_in_a_batch() {
+    let wires = ["#7", "#88"]
+        .map(|it| invoice("CRDT", "", it).replace("<TxDtls>", "<TxDtls><Amt Ccy='EUR'>60</Amt>"));
+    let second = &wires[1][wires[1].find("<TxDtls>").unwrap()..];
+    let batch = wires[0].replacen(">60<", ">120<", 1).replace("</NtryDtls></Ntry>", second);
+    let sweep = invoice("DBIT", "CHRG", "").replace(">60<", ">120<");
+    for forms in [[wires.concat(), batch.clone()], [batch, wires.concat()]] {
+        let mut account = Account::new();
+        account.read_camt(Some(0), &[forms[0].clone(), sweep.clone()], &[]);
+        let again = account.camt(Some(0), &[forms[1].clone(), sweep.clone()]);
+        account.read(&again.replace("03-09", "03-10"), &["ambiguous"; 3]);
+        assert_eq!(account.booked(), "c-7 60, c-88 60, fees -120");
+    }
 }
 
 #[test]
@@ -262,6 +281,8 @@ fn a_hold_is_released_only_if_no_copy_of_its_order_can_be_paid() {
         ("RCVD", "RJCT", rejected("AM04"), 2, 1_600),
         ("RCVD", "PART", rejected("AC04") + other_amount, 1, 1_600),
         ("RCVD", "ACSC", rejected("AC04").replace('@', ""), 2, 1_600),
+        ("RCVD", "ACSC", rejected("AC04"), 2, 1_600),
+        ("RCVD", "RVNM", "@<TxSts>ACTC</TxSts>".into(), 2, 1_600),
         ("RCVD", "RVCM", "@<TxSts>RVNM</TxSts>".into(), 1, 1_600),
         ("RCVD", "ACCP", "@<TxSts>ZZZZ</TxSts>".into(), 1, 1_600),
         ("RCVD", "PART", String::new(), 2, 1_600),
@@ -276,6 +297,18 @@ fn a_hold_is_released_only_if_no_copy_of_its_order_can_be_paid() {
         let empty = format!(":25:{IBAN}\n:60F:C270310EUR20000,\n:62F:C270310EUR20000,");
         account.read(&empty, &vec!["different"; listed]);
     }
+}
+
+#[test]
+fn an_acceptance_of_a_rejected_payout_is_listed_until_a_person_confirms_the_rejection() {
+    let mut account = Account::new();
+    let order = account.pay("a,7", false).remove(0);
+    account.read(&status(&order, "PDNG", ""), &[]);
+    assert!(account.pay("a,7", true).is_empty(), "the bank has it");
+    account.read(&status(&order, "RJCT", "AC02"), &[]);
+    let findings = account.read(&status(&order, "ACSP", ""), &["different"]);
+    assert!(account.memory.settle(id(&findings[0]), &[], None));
+    account.read(&status(&order, "ACSP", ""), &[]);
 }
 
 #[test]

@@ -106,7 +106,7 @@ struct StatementJson<'a>(&'a Statement);
 
 impl Serialize for StatementJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Statement { format, account, currency, number, balances, entries } = self.0;
+        let Statement { format, account, currency, number, balances, entries, .. } = self.0;
         let balances = balances
             .map(|both| both.map(|it| json!({"date": it.date.to_string(), "amount": it.amount})));
         let [opening, closing] = balances.unwrap_or_default();
