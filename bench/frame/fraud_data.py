@@ -1,7 +1,9 @@
 """The payments of bench/fraud: those of the Fraud Detection Handbook, or a few generated ones."""
 
+import csv
 import pickle
 import random
+from collections.abc import Iterable
 from datetime import date, datetime, time, timedelta, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -28,6 +30,12 @@ class Payment(NamedTuple):
 def moment(second: int) -> datetime:
     """The data has no time zone, so it gets a cluster's default."""
     return datetime.combine(FIRST_DAY, time(), timezone(timedelta(hours=8))) + timedelta(seconds=second)
+
+
+def write_table(path: Path, header: str, rows: Iterable[Iterable[object]]) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with path.open("w", encoding="utf-8", newline="") as file:
+        csv.writer(file).writerows([header.split(), *rows])
 
 
 class Inert:

@@ -20,7 +20,7 @@ from peers.common import free_port
 
 from . import node, ours
 from .clients import Http, Refused
-from .fraud_data import DAY, DELAY, HOUR, Payment, moment
+from .fraud_data import DAY, DELAY, HOUR, Payment, moment, write_table
 from .population import each
 
 # The points and the verdict of each transfer.
@@ -42,7 +42,8 @@ def last_part(name: str) -> str:
 class Cluster:
     """Each wallet signs its payments, which spares each a password hash. All have the same key."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, protected: set[int]) -> None:
+        self.protected = protected
         self.port, self.http, self.keys = port, Http(port), (f"key-{number}" for number in itertools.count())
         self.private = ec.generate_private_key(ec.SECP256R1())
         self.public = base64url(self.private.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo))
@@ -77,9 +78,12 @@ class Cluster:
         await self.call(f"{wallet}/password:set", {"new_password": PASSWORD}, http)
         self.device_keys[customer] = (await self.call(f"{wallet}/device-keys", {"password": PASSWORD, "public_key": self.public}, http))["name"]
 
-    def signed(self, payment: Payment, hour: int) -> object:
+    def request(self, payment: Payment, hour: int) -> object:
         amount = {"amount": payment.minor, "currency": "CNY"}
-        body = json.dumps({"debit_account": self.wallets[payment.customer], "credit_account": self.terminals[payment.terminal], "amount": amount})
+        transfer = {"debit_account": self.wallets[payment.customer], "credit_account": self.terminals[payment.terminal], "amount": amount}
+        if payment.customer not in self.protected:
+            return {"idempotency_key": next(self.keys), "transfer": transfer}
+        body = json.dumps(transfer)
         device, expires, key = self.device_keys[payment.customer], int(moment(hour * HOUR).timestamp()) * 1_000 + SIGNATURE_MS, next(self.keys)
         signature = self.private.sign(f"paycore-signature/1\n{device}\n{expires}\nPOST /v1/transfers\n{key}\n{body}".encode(), ec.ECDSA(hashes.SHA256()))
         fields = {"key": device, "expires": expires, "idempotency_key": key, "public_key": self.public, "signature": base64url(signature)}
@@ -102,9 +106,10 @@ class Cluster:
 async def play(cluster: Cluster, payments: list[Payment], week: int, rules: str) -> tuple[dict[str, Payment], Scores]:
     """An hour's payments are made at its start. A report waits for the first such step after its seven days."""
     opening = {"amount": 20_000_000, "currency": "CNY"}
-    cluster.wallets = await cluster.open_accounts({it.customer for it in payments}, opening_balance=opening, is_protected=True)
+    cluster.wallets = await cluster.open_accounts(cluster.protected, opening_balance=opening, is_protected=True)
+    cluster.wallets |= await cluster.open_accounts({it.customer for it in payments} - cluster.protected, opening_balance=opening)
     cluster.terminals = await cluster.open_accounts({it.terminal for it in payments})
-    await each(cluster.port, cluster.wallets, cluster.enrol, connections=2)
+    await each(cluster.port, cluster.protected, cluster.enrol, connections=2)
     await cluster.call("risk/mode:set", {"mode": "flag"})
     await cluster.call("risk/rules:publish", {"text": "# No rules during the warm-up."})
     hours, by_id, frauds = defaultdict(list), {}, [it for it in payments if it.is_fraud]
@@ -117,15 +122,18 @@ async def play(cluster: Cluster, payments: list[Payment], week: int, rules: str)
             await cluster.call("risk/rules:publish", {"text": rules})
         await each(cluster.port, [it for it in frauds if it.second + DELAY <= hour * HOUR], cluster.report, connections=8)
         frauds = [it for it in frauds if it.second + DELAY > hour * HOUR]
-        for payment, posted in zip(due, await cluster.submit(cluster.signed(it, hour) for it in due)):
+        for payment, posted in zip(due, await cluster.submit(cluster.request(it, hour) for it in due)):
             cluster.transfers[payment], by_id[last_part(posted["transfer"])] = posted["transfer"], payment
         if hour % 24 == 12:
             print(f"{moment(hour * HOUR).date()}: {len(by_id):,} of {len(payments):,} payments", file=sys.stderr)
     return by_id, await cluster.scores()
 
 
-def replay(payments: list[Payment], week: int, rules: Path, folder: Path) -> tuple[dict[str, Payment], list[tuple[str, str]], Scores]:
-    """Returns the payments by their transfer ids, the reports with their times, and the week's scores. The export is FOLDER/books."""
+def replay(payments: list[Payment], protected: set[int], week: int, rules: Path, folder: Path) -> tuple[dict[str, Payment], Scores]:
+    """Returns the payments by their transfer ids, and the week's scores. The folder gets what a backtest needs.
+
+    Most of the time goes into passwords, so only the customers in `protected` get a wallet. The others pay from ordinary accounts.
+    """
     folder.mkdir()
     grpc, http, topology = f"127.0.0.1:{free_port()}", free_port(), folder / "cluster.toml"
     (folder / "passwords.secret").touch(0o600)
@@ -139,7 +147,7 @@ tls = {{ plaintext = true }}
 passwords = {{ secret = "passwords.secret" }}
 test_clock = {{ start = "{moment(payments[0].second - 2 * DAY).isoformat()}" }}
 """, encoding="utf-8")
-    cluster = Cluster(http)
+    cluster = Cluster(http, protected)
 
     async def run() -> tuple[dict[str, Payment], Scores]:
         with closing(cluster.http):
@@ -148,4 +156,6 @@ test_clock = {{ start = "{moment(payments[0].second - 2 * DAY).isoformat()}" }}
     with node.started(topology, folder / "data"):
         by_id, scores = asyncio.run(run())
         subprocess.run([ours.BINARY, "export", folder / "books", "--endpoint", f"http://{grpc}", "--timeout", "60s"], check=True, stdout=subprocess.DEVNULL)
-    return by_id, cluster.reports, scores
+    write_table(folder / "frauds.csv", "transfer_id reported_at", cluster.reports)
+    write_table(folder / "wallets.csv", "account", ([cluster.wallets[it]] for it in protected))
+    return by_id, scores

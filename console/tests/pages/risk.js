@@ -24,7 +24,7 @@ test('Risk: findings with their rules, a chart for each rule, and reports', asyn
   await api(`${wallet}/fraud-reports:request`, { transfer: asked });
   const states = async () => (await api(`fraud-reports?payer_account=${wallet}`)).data.map(({ state, amount }) => `${state} ${amount.amount}`).sort();
 
-  await visit('risk', { refusals: [/:withdraw$/] }, async (user) => {
+  await visit('risk', { refusals: [/\/endpoint$/] }, async (user) => {
     const { page } = user;
     const [findings, requests, reports] = ['Flagged payments', 'Customers’ requests', 'Reports of fraud'].map((name) => user.panel(name));
     const chart = (name) => page.getByRole('group', { name, exact: true });

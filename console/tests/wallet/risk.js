@@ -112,6 +112,26 @@ test('Wallet risk: a held or denied payment says why, and does not block the nex
   assert.equal(await balanceOf(shop), 40_100);
 });
 
+test('Wallet risk: a challenged autopay for another person’s card is set after the warning', async (context) => {
+  let card;
+  const me = await customer('Lin', async (account) => {
+    card = (await api(`${account}/cards`, { bank: 'sim', number: '4111111111111111', label: 'Uncle', is_others: true })).resource;
+  });
+  const { text } = await api('risk/rules');
+  context.after(() => api('risk/rules:publish', { text }));
+  await api('risk/rules:publish', { text: 'rule others: challenge if kind = others_card' });
+  await onPhone(await signedIn(me, `/autopay/${card.split('/').pop()}`), { refusals: [/:autopay$/, /\/bill$/] }, async (phone) => {
+    await phone.choose(/fixed/i);
+    await phone.fill({ Amount: '50', Day: '9' });
+    await phone.main.locator('form .primary').click();
+    await phone.type(/Uncle/);
+    await phone.submit();
+    await phone.tap('Pay anyway');
+    await phone.approve(/This payment looks unusual/);
+  });
+  assert.equal((await api(card)).autopay.amount.amount, 5000);
+});
+
 test('Wallet risk: an accepted offer can be reported', async () => {
   const [me, other] = [await customer('Lin'), await customer('Stranger')];
   await onPhone(await signedIn(me), {}, async (phone) => {

@@ -46,10 +46,11 @@ export interface ServiceAuthorization { service: string; authorized: boolean; me
 export interface Summary { credit?: { kind: string; amount: Money }[] }
 export interface Limit { name: string; max: Money; left: Money }
 export interface StandingAuthorization { name: string; scope: string; payee?: string; payment_max?: Money; day_max?: Money; credit_line?: string }
+export interface RiskDecision { verdict: string; subject: string; amount?: Money; reason?: string }
 export interface Security {
   password: { is_set: boolean; unlock_time?: string }; freezes: shared.Freeze[]; cards: Card[];
   protection: { standing_authorizations: StandingAuthorization[]; limits: Limit[]; device_keys?: shared.DeviceKey[]; enabled_methods?: string[] };
   service_authorizations: { service: string; authorized: boolean; day_max?: Money }[];
   credit_autopays: { line: string; autopay: string }[];
-  risk_decisions: { verdict: string; subject: string; reason?: string }[];
+  risk_decisions: RiskDecision[];
 }

@@ -21,6 +21,8 @@ export interface Confirmation {
   key?: string;
   /** The payment that the password authorizes first. */
   authorized?: Authorized;
+  /** The card that a plan or an autopay will pay. The answer to a risk challenge names it. */
+  laterPayee?: string;
   /** Whether the password goes into a check ahead of the request, or into the request's `password` field. `only` is a field that no signature can replace. */
   password?: 'check' | 'field' | 'only';
   /** The screen that follows. `{id}` stands for what the request has created. */

@@ -2,6 +2,7 @@
 
 import { Problem } from '../../src/api/http';
 import { t } from '../../src/state/preferences.svelte';
+import type { RiskDecision } from '../api/resources';
 import { readSecurity } from '../api/security';
 
 /** The errors of a stopped payment, and their verdicts in the security status. */
@@ -16,14 +17,14 @@ const REASONS: Record<string, [english: string, chinese: string]> = {
 
 export const reasonText = (reason: string) => t(...(REASONS[reason] ?? ['This payment looks unusual.', '这笔交易存在异常。']));
 
-/** The rule's reason for an error. Empty if the tenant's own engine has decided, since the password does not answer that. */
-export async function readReason(code: string, key: string): Promise<string> {
+/** The decision behind an error. It has no reason if the tenant's own engine has made it, and the password then does not answer it. */
+export async function readDecision(code: string, key: string): Promise<Partial<RiskDecision>> {
   try {
     const decisions = (await readSecurity()).risk_decisions.filter(({ verdict }) => verdict === STOPS[code]);
     // Only a key that is a UUIDv7 appears as it was sent.
-    return (decisions.find(({ subject }) => subject === `requests/${key}`) ?? decisions[0])?.reason ?? '';
+    return decisions.find(({ subject }) => subject === `requests/${key}`) ?? decisions[0] ?? {};
   } catch (error) {
-    if (error instanceof Problem) return 'other';
+    if (error instanceof Problem) return { reason: 'other' };
     throw error;
   }
 }

@@ -16,7 +16,7 @@ import { type Confirmation, isSignable } from './confirmation';
 import { type Entry, journal } from './journal';
 import { offer } from './offer.svelte';
 import { forgetOwnKey, ownKey, sign } from './passkey';
-import { STOPS, readReason } from './risk';
+import { STOPS, readDecision } from './risk';
 
 /** These refuse the caller before the ledger is asked, so they say nothing about an earlier attempt. */
 const REFUSALS = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
@@ -183,12 +183,13 @@ class Sheet {
 
   async #stop(entry: Entry, error: Problem) {
     const epoch = this.#epoch;
-    const reason = await readReason(error.code, entry.key);
+    const { reason = '', amount } = await readDecision(error.code, entry.key);
     if (epoch !== this.#epoch) return;
     this.reason = reason;
     // Only a new authorization answers a challenge.
-    if (error.code !== 'RISK_CHALLENGED' || !reason || !entry.authorized) return this.#fail(error);
-    [this.shown, this.stage] = [{ ...entry, signed: undefined } as Entry, 'warning'];
+    const authorized = entry.authorized ?? (entry.laterPayee && amount && { payee: entry.laterPayee, amount });
+    if (error.code !== 'RISK_CHALLENGED' || !reason || !authorized) return this.#fail(error);
+    [this.shown, this.stage] = [{ ...entry, authorized, signed: undefined } as Entry, 'warning'];
   }
 
   #fail(error: unknown) {

@@ -52,5 +52,5 @@
 </Panel>
 
 <style>
-  select { max-width: 12rem; }
+  select { width: auto; max-width: 12rem; }
 </style>

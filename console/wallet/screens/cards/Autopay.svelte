@@ -38,7 +38,7 @@
         to(cardName(target)), [t('Amount', '金额'), fixed ? money(fixed) : word(part), t(`On day ${day} of each month`, `每月 ${day} 日`)],
         from({}), [t('Fee', '手续费'), t('Free', '免费')],
       ],
-      path: `${target.name}:autopay`, body: { day, hour: HOUR, part, units_minor: fixed?.amount, replace: true }, password: 'field', next: `/card/${id}`,
+      path: `${target.name}:autopay`, body: { day, hour: HOUR, part, units_minor: fixed?.amount, replace: true }, password: 'field', laterPayee: target.name, next: `/card/${id}`,
     });
   }
 </script>

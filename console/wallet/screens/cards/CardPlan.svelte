@@ -49,7 +49,7 @@
     const source = from({ card: from_card ? await get<Card>(from_card) : undefined });
     sheet.open({
       title, facts: [to(cardName(target)), source, ...entries.map(({ due_time, amount }): Fact => [date(due_time), money(amount)]).sort()],
-      path: `${name}:plan`, body: { entries, from_card, replace: true }, password: 'field', next: `/card/${id}`,
+      path: `${name}:plan`, body: { entries, from_card, replace: true }, password: 'field', laterPayee: target.name, next: `/card/${id}`,
     });
   }
 </script>
