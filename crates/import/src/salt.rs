@@ -63,7 +63,7 @@ impl Import {
         let (cause, remedy) = if !is_new {
             (
                 "it began without a secret",
-                "use a new namespace, and name this one's accounts by their ids",
+                "keep this namespace, because a new one would pay its rows again",
             )
         } else if self.secret.is_empty() {
             ("the topology has no `[passwords]`", "add that section")
@@ -73,10 +73,10 @@ impl Import {
                 "if it is new, put `hashes = \"keyed\"` at the top of the map",
             )
         };
-        let namespace = &self.map.namespace;
+        let (namespace, joint) = (&self.map.namespace, if is_new { "or " } else { "" });
         Failure::config(format!(
             "the namespace `{namespace}` would keep hashes that confirm a guess of a name, because {cause}; nothing was paid now"
         ))
-        .with_hint(format!("{remedy}; or accept that with `hashes = \"unkeyed\"` at the top of the map"))
+        .with_hint(format!("{remedy}; {joint}accept that with `hashes = \"unkeyed\"` at the top of the map"))
     }
 }

@@ -24,7 +24,7 @@ impl Reads {
     }
 
     /// Whether a feature is known to be in force. Use it only where doing without the feature is always right.
-    pub(super) fn knows(&self, feature: Feature) -> bool {
+    pub(crate) fn knows(&self, feature: Feature) -> bool {
         feature.is_on_at(self.known_level())
     }
 

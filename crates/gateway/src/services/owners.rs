@@ -63,18 +63,27 @@ impl Api {
         Intent { request, .. }: &Intent,
         caller: &Caller,
     ) -> Result<(), Status> {
-        let Command::Transfer { debit, .. } = *request.command.bare() else { return Ok(()) };
+        let Command::Transfer { debit, currency, .. } = *request.command.bare() else {
+            return Ok(());
+        };
         // Only a protected wallet signs or has sessions, and its password has linked it.
         if caller.signature.is_some() || grant.credential().is_some() {
             return Ok(());
         }
-        let (tenant, deadline) = (grant.tenant, caller.deadline);
-        let owners = self.reads.owners(tenant, vec![debit], deadline).await?;
-        // A retry gets its outcome, even if the account could not be linked.
-        if owners.is_empty()
-            || self.is_linked(tenant, debit, deadline).await?
-            || self.reads.is_known(&request.scoped_key(), deadline).await?
+        let (tenant, deadline, known) =
+            (grant.tenant, caller.deadline, &self.router.payees.spenders);
+        // Without the secret, an owner only chooses an account's slot.
+        if self.passwords.is_none() || known.get(tenant, debit.to_u128(), Instant::now()).is_some()
         {
+            return Ok(());
+        }
+        let owners = self.reads.owners(tenant, vec![debit], deadline).await?;
+        if owners.is_empty() || self.is_linked(tenant, debit, deadline).await? {
+            known.note(tenant, debit.to_u128(), currency, Instant::now());
+            return Ok(());
+        }
+        // A retry gets its outcome, even if the account could not be linked.
+        if self.reads.is_known(&request.scoped_key(), deadline).await? {
             return Ok(());
         }
         Box::pin(self.link(tenant, owners, deadline)).await

@@ -9,9 +9,10 @@ use std::sync::Arc;
 
 use ledger::{Command, Directory, Feature, Key, Request};
 use runtime::Instant;
-use wire::convert::Intent;
+use wire::convert::{Intent, Refusal};
 
 use super::call::{Finished, Opening};
+use super::error::Halt;
 use super::pipeline::Writer;
 use crate::cached::Cached;
 
@@ -45,7 +46,34 @@ impl CardMask {
     }
 }
 
+/// The metadata key whose value may be a card number or an id, and so can be neither masked nor kept.
+#[inline]
+pub(super) fn doubtful_card_key(intent: &Intent) -> Option<&str> {
+    intent.request.annotation()?.doubtful_card_key()
+}
+
 impl Writer {
+    /// Refuses each request that has a [doubtful value](doubtful_card_key), unless its key has an outcome already.
+    pub(super) async fn refuse_doubtful_cards(
+        &self,
+        requests: &mut [Result<Intent, Halt>],
+        deadline: Instant,
+    ) {
+        for request in requests {
+            let Ok(intent) = request else { continue };
+            let Some(name) = doubtful_card_key(intent) else { continue };
+            let why = format!(
+                "{name:?} has a valid card number; leave it out, or end the key with `_id` if it is an id"
+            );
+            let key = intent.request.scoped_key();
+            match self.reads.is_known(&key, deadline).await {
+                Ok(true) => {}
+                Ok(false) => *request = Err(Refusal::field("metadata", why).into()),
+                Err(status) => *request = Err(Halt::unread(&status)),
+            }
+        }
+    }
+
     /// Replays a key with the denial that [`CardMask::apply`] has noted. `None` if `KEY_REUSED` stands.
     pub(super) async fn replay_unmasked(
         &self,

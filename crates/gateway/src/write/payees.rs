@@ -31,6 +31,8 @@ const WAIT: Duration = Duration::from_secs(1);
 pub(crate) struct KnownPayees {
     pub(crate) accounts: KnownCurrencies,
     pub(crate) envelopes: KnownCurrencies,
+    /// The payers that have no owner, or are linked to theirs.
+    pub(crate) spenders: KnownCurrencies,
 }
 
 /// What a request promises to pay later.
@@ -207,7 +209,7 @@ impl Writer {
         id: AccountId,
         deadline: Instant,
     ) -> Result<Payee, Status> {
-        let sees_all = self.reads.has(Feature::CheckedPayees, &[], deadline).await?;
+        let sees_all = self.reads.knows(Feature::CheckedPayees);
         let account = self.reads.payee_account(tenant, id, sees_all, deadline).await?;
         if let Some(open) = account.filter(|it| it.tenant == tenant && !it.closed) {
             self.router.payees.accounts.note(tenant, id.to_u128(), open.currency, Instant::now());

@@ -13,6 +13,7 @@ use wire::proto::v1;
 use wire::status::GatewayLimit;
 
 use super::call::{Caller, Finished, Way};
+use super::card_numbers::doubtful_card_key;
 use super::error::{Halt, WriteError, Written};
 use super::retries::is_contested;
 use super::risk::RiskCheck;
@@ -187,6 +188,7 @@ impl Writer {
         };
         let needs_read = intent.unresolved_reversal().is_some()
             || names_freeze(&intent)
+            || doubtful_card_key(&intent).is_some()
             || self.promise(&intent).is_some()
             || self.may_pay_reported(&intent);
         let mut requests = [self.with_tags(Ok(intent))];
@@ -227,6 +229,9 @@ impl Writer {
         form: Form,
     ) {
         let deadline = caller.deadline;
+        if requests.iter().flatten().any(|it| doubtful_card_key(it).is_some()) {
+            Box::pin(self.refuse_doubtful_cards(requests, deadline)).await;
+        }
         if let Some(transactions) = transactions {
             self.resolve_transactions(transactions, requests, deadline).await;
         }

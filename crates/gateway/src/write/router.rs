@@ -279,6 +279,9 @@ impl Router {
             Command::MultiTransfer { legs, .. } => {
                 call.note_split(place, request.scoped_key(), legs.len());
             }
+            Command::Open { account, .. } => {
+                self.payees.spenders.forget(request.tenant, account.to_u128());
+            }
             Command::Close { account } => {
                 self.payees.accounts.forget(request.tenant, account.to_u128());
             }

@@ -16,15 +16,8 @@ use crate::proto::v1;
 pub type Metadata = HashMap<String, String>;
 
 pub fn read_annotation(memo: &str, metadata: &Metadata) -> Result<Annotation, Refusal> {
-    let annotation = Annotation::new(memo.to_owned(), metadata.clone().into_iter().collect())
-        .map_err(|why| Refusal::field(why.field(), why.to_string()))?;
-    if let Some(key) = annotation.doubtful_card_key() {
-        let why = format!(
-            "{key:?} has a valid card number; leave it out, or end the key with `_id` if it is an id"
-        );
-        return Err(Refusal::field("metadata", why));
-    }
-    Ok(annotation)
+    Annotation::new(memo.to_owned(), metadata.clone().into_iter().collect())
+        .map_err(|why| Refusal::field(why.field(), why.to_string()))
 }
 
 #[must_use]

@@ -62,15 +62,21 @@ impl Request {
     #[inline]
     #[must_use]
     pub fn needs_reads(&self) -> bool {
+        use v1::request::Command;
         let Self::Message(message) = self else { return false };
-        matches!(
-            message.command,
+        // Metadata with a card number is refused, unless its key has an outcome.
+        match &message.command {
+            Some(Command::Transfer(it)) => !it.metadata.is_empty(),
+            Some(Command::MultiTransfer(it)) => !it.metadata.is_empty(),
+            Some(Command::PlaceHold(it)) => !it.metadata.is_empty(),
+            Some(Command::OpenAccount(it)) => !it.metadata.is_empty(),
             Some(
-                v1::request::Command::ReverseTransfer(_)
-                    | v1::request::Command::FreezeAccount(_)
-                    | v1::request::Command::UnfreezeAccount(_)
-            )
-        ) || message.transaction().is_some()
+                Command::ReverseTransfer(_)
+                | Command::FreezeAccount(_)
+                | Command::UnfreezeAccount(_),
+            ) => true,
+            _ => message.transaction().is_some(),
+        }
     }
 
     /// Whether the gateway may have to read the payee's account. `is_known` says that a plain claim needs no read.
