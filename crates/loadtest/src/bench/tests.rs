@@ -33,6 +33,7 @@ fn plan(address: &str) -> Plan {
         target: Target::Cluster { gate: GatewayAddress::plain(address), is_alone: true },
         shards: 1,
         groups: None,
+        node_addresses: std::collections::BTreeSet::new(),
         until: Until::Count(5_000),
         accounts: 50,
         batch: 500,
