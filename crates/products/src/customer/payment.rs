@@ -171,7 +171,7 @@ fn outgoing(
 ) -> Outgoing {
     let Payment { payee, amount, from, .. } = payment;
     let is_debt = matches!(grounds, Grounds::ServiceOrder(_));
-    let kind = if is_debt { risk::Kind::Debt } else { risk::Kind::of_payee(payee) };
+    let kind = if is_debt { risk::Kind::Debt } else { risk::Kind::of_paying(payee) };
     let link = if let Grounds::Mandate(link) = grounds { body.bill_link(link).ok() } else { None };
     let merchant = link.map(|it| it.biller);
     let paid = |source| Outgoing {

@@ -141,7 +141,7 @@ impl Feature {
 impl Kind {
     /// The kind of a payment to an account, or to one of an order's ids.
     #[must_use]
-    pub fn of_payee(payee: AccountId) -> Self {
+    pub fn of_paying(payee: AccountId) -> Self {
         let Some(order) = OrderId::credited_by(payee) else { return Self::Transfer };
         match order.kind() {
             _ if order.payee() != payee => Self::Return,

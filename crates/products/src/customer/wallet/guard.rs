@@ -65,7 +65,7 @@ pub(crate) fn approve(
 }
 
 fn outgoing(debit: &Debit, requested: Amount, present: Present<'_>) -> Outgoing {
-    let kind = if debit.is_return { Kind::Return } else { Kind::of_payee(debit.payee) };
+    let kind = if debit.is_return { Kind::Return } else { Kind::of_paying(debit.payee) };
     let (payee, transfer) = (Payee::of(debit.payee), debit.transfer.unwrap_or(present.transfer()));
     let outgoing = Outgoing {
         requested,

@@ -125,7 +125,7 @@ impl Replay {
             minor,
             currency,
             cny_minor: minor,
-            kind: if is_return { Kind::Return } else { Kind::of_payee(leg.payee) },
+            kind: if is_return { Kind::Return } else { Kind::of_paying(leg.payee) },
             source: Source::Balance,
             method: Method::Password,
             wallet_opened: None,
