@@ -113,13 +113,12 @@ impl Orders {
     ) -> Result<(), Rejection> {
         let is_same = |it: &FreezeOrder| name.is_some() && it.is(placer.authority(), name);
         let same = self.standing.extract_if(.., |it| is_same(it)).next();
-        if self.standing.iter().filter(|it| it.placer == placer).count() >= ORDERS_MAX {
-            return Err(Rejection::TooManyFreezes);
-        }
+        let is_full = self.standing.iter().filter(|it| it.placer == placer).count() >= ORDERS_MAX;
         match (same, name.unwrap_or_default()) {
             (Some(same), _) if placer == Placer::Tenant && same.placer != placer => {
                 return Err(Rejection::AccountFrozen);
             }
+            _ if is_full => return Err(Rejection::TooManyFreezes),
             (Some(same), _) => self.standing.push(FreezeOrder { placer, scope, ..same }),
             (None, name) if name.starts_with(UNNAMED) => return Err(Rejection::NotFrozen),
             (None, name) if name.len() > FREEZE_REFERENCE_BYTES_MAX => {
