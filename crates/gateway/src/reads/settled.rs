@@ -28,10 +28,8 @@ impl Reads {
         mut pager: Pager,
         deadline: Instant,
     ) -> Result<Pager, Status> {
-        let Some((shards, until)) = pager.open_range() else { return Ok(pager) };
-        if !self.has(Feature::SettledLists, &[], deadline).await? {
-            return Ok(pager);
-        }
+        let range = pager.open_range().filter(|_| self.knows(Feature::SettledLists));
+        let Some((shards, until)) = range else { return Ok(pager) };
         let times = shards.clone().map(|shard| self.times(shard, Time(0), deadline));
         let times = try_join_all(times).await?;
         // A range that has ended is final, even if nothing was logged since.

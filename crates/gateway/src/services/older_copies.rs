@@ -2,21 +2,39 @@
 //!
 //! Below level 6, the copy of a text on another shard named no parties. That matters where a line shows the text without the erased
 //! wallet on it: in a payment with several legs, and at a charge's partners or its merchant with buckets. So the gateway finds those
-//! payments, and has every shard told whom they are about.
+//! payments, and has every shard told whom they are about. A bookmark follows each page, so a retry goes on where the time ran out.
 
 use ledger::{AccountId, Annotated, AuditEntry, Feature};
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::{account_id, account_name, charge_id, transfer_id, untimed_key};
-use wire::limits::PAGE_SIZE_MAX;
+use wire::convert::{ToIntent, account_id, account_name, charge_id, transfer_id, untimed_key};
 use wire::proto::v1;
 use wire::{Failure, status};
 
-use crate::api::Api;
+use crate::api::{Api, refused};
 use crate::auth::Grant;
+
+/// A page takes a small part of a call's deadline.
+const PAGE_SIZE: i32 = 500;
 
 /// They fit into one record of the log.
 const OBJECTS_MAX: usize = 64;
+
+/// The texts of a page that need telling, and the next page's token.
+type Found = (Vec<Annotated>, String);
+
+#[derive(Clone, Copy, Debug)]
+enum List {
+    Transfers,
+    Charges,
+}
+
+struct Search<'a> {
+    api: &'a Api,
+    grant: &'a Grant,
+    wallet: AccountId,
+    deadline: Instant,
+}
 
 impl Api {
     pub(super) async fn hide_older_copies(
@@ -25,22 +43,8 @@ impl Api {
         wallet: AccountId,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let hide = async {
-            if self.follower.known().has_its_first_level()
-                || !self.reads.has(Feature::ErasedPayers, &[], deadline).await?
-            {
-                return Ok(());
-            }
-            let name = account_name(wallet);
-            let mut objects = self.payments_with_legs(grant, &name, deadline).await?;
-            objects.extend(self.copied_charges(grant, &name, deadline).await?);
-            for objects in objects.chunks(OBJECTS_MAX) {
-                let entry = AuditEntry::Subject(wallet, objects.to_vec());
-                self.record(entry.request(untimed_key()), deadline).await?;
-            }
-            Ok(())
-        };
-        hide.await.map_err(|why: Status| {
+        let search = Search { api: self, grant, wallet, deadline };
+        search.run().await.map_err(|why| {
             let cause = format!(
                 "the wallet is erased, but other shards may still show older text, so repeat this: {}",
                 why.message()
@@ -48,64 +52,84 @@ impl Api {
             status::failure_because(Failure::OutcomeUnknown, &cause)
         })
     }
+}
 
-    async fn payments_with_legs(
-        &self,
-        grant: &Grant,
-        wallet: &str,
-        deadline: Instant,
-    ) -> Result<Vec<Annotated>, Status> {
-        let (mut found, mut next) = (Vec::new(), Some(String::new()));
-        while let Some(token) = next {
-            let account = Some(wallet.to_owned());
-            let request = v1::ListTransfersRequest {
-                query: Some(query(token)),
-                account,
-                ..Default::default()
-            };
-            let page = self
-                .reads
-                .transfers(grant.tenant, deadline)
-                .list(grant.context(), &request)
-                .await?;
-            let with_legs = page.transfers.iter().filter(|it| it.legs.len() > 1);
-            found.extend(
-                with_legs.flat_map(|it| transfer_id("name", &it.name)).map(Annotated::Transfer),
-            );
-            next = Some(page.next_page_token).filter(|it| !it.is_empty());
+impl Search<'_> {
+    async fn run(&self) -> Result<(), Status> {
+        let Self { api, grant, wallet, deadline } = *self;
+        if api.follower.known().has_its_first_level()
+            || !api.reads.has(Feature::ErasedPayers, &[], deadline).await?
+        {
+            return Ok(());
         }
-        Ok(found)
+        for list in [List::Transfers, List::Charges] {
+            let mut token = String::new();
+            for page in 0_u32.. {
+                let name = format!("erasure/{wallet}/{list:?}/{page}");
+                token = match api.bookmark(grant.tenant, &name, deadline).await?.content {
+                    Some(next) => next,
+                    None => self.tell_page(list, token, name).await?,
+                };
+                if token.is_empty() {
+                    break;
+                }
+            }
+        }
+        Ok(())
     }
 
-    async fn copied_charges(
+    /// Returns the next page's token, which it has written to the bookmark.
+    async fn tell_page(
         &self,
-        grant: &Grant,
-        wallet: &str,
-        deadline: Instant,
-    ) -> Result<Vec<Annotated>, Status> {
-        let (mut found, mut next) = (Vec::new(), Some(String::new()));
-        while let Some(token) = next {
-            let account = Some(wallet.to_owned());
-            let request =
-                v1::ListChargesRequest { query: Some(query(token)), account, ..Default::default() };
-            let page = self.reads.list(grant.context(), &request, deadline).await?;
-            // A share may have been returned since, but its transfers remain.
-            let is_copied = |charge: &&v1::Charge| {
-                let merchant = account_id("merchant_account", &charge.merchant_account);
-                let has_buckets = merchant.is_ok_and(|it| it.all_buckets().count() > 1);
-                let is_shared = charge.shared.as_ref().is_some_and(|it| it.units_minor > 0);
-                charge.payer_account == wallet
-                    && (has_buckets || is_shared || charge.transfers.len() > 2)
-            };
-            let ids = page.rows.iter().filter(is_copied).flat_map(|it| charge_id("name", &it.name));
-            found.extend(ids.map(|id| Annotated::Order(id.order())));
-            next = Some(page.next_page_token).filter(|it| !it.is_empty());
+        list: List,
+        page_token: String,
+        name: String,
+    ) -> Result<String, Status> {
+        let Self { api, grant, wallet, deadline } = *self;
+        let query = v1::ListQuery { page_size: PAGE_SIZE, page_token, ..Default::default() };
+        let (objects, next) = match list {
+            List::Transfers => self.payments_with_legs(query).await?,
+            List::Charges => self.copied_charges(query).await?,
+        };
+        for objects in objects.chunks(OBJECTS_MAX) {
+            let entry = AuditEntry::Subject(wallet, objects.to_vec());
+            api.record(entry.request(untimed_key()), deadline).await?;
         }
-        Ok(found)
+        if !next.is_empty() {
+            let bookmark = v1::CreateBookmarkRequest { name, content: next.clone() };
+            let intent = bookmark.to_intent(grant.context()).map_err(refused)?;
+            api.writer.write_once(intent, deadline).await?;
+        }
+        Ok(next)
+    }
+
+    async fn payments_with_legs(&self, query: v1::ListQuery) -> Result<Found, Status> {
+        let Self { api, grant, wallet, deadline } = *self;
+        let (query, account) = (Some(query), Some(account_name(wallet)));
+        let request = v1::ListTransfersRequest { query, account, ..Default::default() };
+        let page =
+            api.reads.transfers(grant.tenant, deadline).list(grant.context(), &request).await?;
+        let with_legs = page.transfers.iter().filter(|it| it.legs.len() > 1);
+        let ids = with_legs.flat_map(|it| transfer_id("name", &it.name));
+        Ok((ids.map(Annotated::Transfer).collect(), page.next_page_token))
+    }
+
+    async fn copied_charges(&self, query: v1::ListQuery) -> Result<Found, Status> {
+        let Self { api, grant, wallet, deadline } = *self;
+        let (query, payer) = (Some(query), account_name(wallet));
+        let request =
+            v1::ListChargesRequest { query, account: Some(payer.clone()), ..Default::default() };
+        let page = api.reads.list(grant.context(), &request, deadline).await?;
+        let paid = page.rows.iter().filter(|it| it.payer_account == payer && is_copied(it));
+        let ids = paid.flat_map(|it| charge_id("name", &it.name));
+        Ok((ids.map(|id| Annotated::Order(id.order())).collect(), page.next_page_token))
     }
 }
 
-fn query(page_token: String) -> v1::ListQuery {
-    let page_size = i32::try_from(PAGE_SIZE_MAX).unwrap_or(i32::MAX);
-    v1::ListQuery { page_size, page_token, ..Default::default() }
+/// A share may have been returned since, but it has left more transfers than a payment and a settlement.
+fn is_copied(charge: &v1::Charge) -> bool {
+    let merchant = account_id("merchant_account", &charge.merchant_account);
+    merchant.is_ok_and(|it| it.all_buckets().count() > 1)
+        || charge.shared.as_ref().is_some_and(|it| it.units_minor > 0)
+        || charge.transfers.len() > 2
 }
