@@ -42,7 +42,7 @@ impl Admitted {
     /// When an earlier release may have paid rows that are still remembered.
     async fn earlier_period(&mut self, history: &impl History) -> Result<Option<Period>, Failure> {
         let (is_earlier, until) = match history.bookmark(&self.keys.bookmark("traced", "")).await? {
-            Some(traced) => (traced.content == EARLIER, Some(traced.at)),
+            Some(traced) => (traced.content == EARLIER, Some(traced.at.plus_ms(1))),
             None => (self.has_earlier_run(history).await?, None),
         };
         if !is_earlier {

@@ -52,7 +52,7 @@ impl Router {
         if self.ended.has(tenant, id) {
             return true;
         }
-        let (KnownPayees { accounts, envelopes }, now) = (&*self.payees, Instant::now());
+        let (KnownPayees { accounts, envelopes, .. }, now) = (&*self.payees, Instant::now());
         let due = envelopes.get(tenant, id.to_u128(), now);
         due.is_some() && due == accounts.get(tenant, payee.to_u128(), now)
     }
