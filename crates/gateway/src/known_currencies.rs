@@ -8,8 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ledger::{Currency, TenantId};
 use runtime::Instant;
 
-/// A million entries in 8 MiB, which are taken when the first is noted.
-const BUCKETS: usize = 1 << 17;
+const BUCKET_ENTRIES: usize = 8;
 
 /// How long an entry counts, and so how late a gateway can learn of a close through another one.
 const KEEP_MINUTES: u64 = 5;
@@ -23,15 +22,24 @@ const CURRENCY_MASK: u64 = (1 << MINUTE_SHIFT) - 1;
 /// One cache line.
 #[derive(Debug, Default)]
 #[repr(align(64))]
-struct Bucket([AtomicU64; 8]);
+struct Bucket([AtomicU64; BUCKET_ENTRIES]);
 
-#[derive(Debug, Default)]
-pub(crate) struct KnownCurrencies(OnceLock<(Instant, Vec<Bucket>)>);
+#[derive(Debug)]
+pub(crate) struct KnownCurrencies {
+    buckets: usize,
+    /// With the start of its first minute.
+    table: OnceLock<(Instant, Vec<Bucket>)>,
+}
 
 impl KnownCurrencies {
+    /// `entries` is a power of two. Each has 8 bytes, which are taken when the first is noted.
+    pub(crate) const fn new(entries: usize) -> Self {
+        Self { buckets: entries / BUCKET_ENTRIES, table: OnceLock::new() }
+    }
+
     pub(crate) fn note(&self, tenant: TenantId, id: u128, currency: Currency, now: Instant) {
-        let empty = || (now, std::iter::repeat_with(Bucket::default).take(BUCKETS).collect());
-        let minute = minute(self.0.get_or_init(empty).0, now);
+        let empty = || (now, std::iter::repeat_with(Bucket::default).take(self.buckets).collect());
+        let minute = minute(self.table.get_or_init(empty).0, now);
         let Some((bucket, mark)) = self.place(tenant, id) else { return };
         let use_of = |slot: &&AtomicU64| match slot.load(Ordering::Relaxed) {
             entry if entry >> MARK_SHIFT == mark => u64::MAX,
@@ -56,7 +64,7 @@ impl KnownCurrencies {
         let (bucket, mark) = self.place(tenant, id)?;
         let mut entries = bucket.0.iter().map(|slot| slot.load(Ordering::Relaxed));
         let entry = entries.find(|entry| entry >> MARK_SHIFT == mark)?;
-        let is_fresh = age(entry, minute(self.0.get()?.0, now)) < KEEP_MINUTES;
+        let is_fresh = age(entry, minute(self.table.get()?.0, now)) < KEEP_MINUTES;
         u16::try_from(entry & CURRENCY_MASK).ok().filter(|_| is_fresh)
     }
 
@@ -64,7 +72,8 @@ impl KnownCurrencies {
     #[inline]
     fn place(&self, tenant: TenantId, id: u128) -> Option<(&Bucket, u64)> {
         let hash = crate::ended_envelopes::mix(tenant, id);
-        let bucket = self.0.get()?.1.get(usize::try_from(hash & 0xffff_ffff).ok()? % BUCKETS)?;
+        let place = usize::try_from(hash & 0xffff_ffff).ok()? & self.buckets.wrapping_sub(1);
+        let bucket = self.table.get()?.1.get(place)?;
         Some((bucket, hash >> MARK_SHIFT | 1))
     }
 }
@@ -87,7 +96,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_entry_counts_for_its_tenant_until_it_is_old_or_forgotten() {
-        let (known, own, now) = (KnownCurrencies::default(), TenantId(7), Instant::now());
+        let (known, own, now) = (KnownCurrencies::new(1 << 20), TenantId(7), Instant::now());
         let after = |seconds| now.checked_add(Duration::from_secs(seconds)).expect("soon");
         (0..50_000).for_each(|id| known.note(own, id, Currency::CNY, now));
         assert!((0..50_000).all(|id| known.get(own, id, after(299)) == Some(156)));

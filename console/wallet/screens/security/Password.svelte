@@ -42,7 +42,7 @@
           {#if protection.standing_authorizations.some(({ scope }) => scope === 'bills')}
             <p class="warning">{t('This also ends the autopay of your household bills. Turn it on again afterwards, under Utilities.', '生活缴费的自动缴费也会失效，请在修改后到“生活缴费”重新开启。')}</p>
           {/if}
-          <p class="note"><Message text={t('A new password signs out every device, removes your passkeys, and turns off the payment code. If you forgot yours, contact customer support.', '修改密码后所有设备将退出登录，通行密钥和付款码也会失效。忘记密码请联系客服。')} /></p>
+          <p class="note"><Message text={t('A new password signs out every device, removes your passkeys, and turns off the payment code, autopays and repayment plans. If you forgot yours, contact customer support.', '修改密码后所有设备将退出登录，通行密钥、付款码、自动扣款和还款计划也会失效。忘记密码请联系客服。')} /></p>
         </Form>
       {:else}
         <p class="note">{t('To choose your first payment password, sign in again and confirm your identity, or contact customer support.', '首次设置支付密码需重新登录并验证身份，或联系客服。')}</p>

@@ -60,7 +60,7 @@ struct Send {
     /// Pay with this card of the sender (label or resource name); shares can be claimed once the bank has paid
     #[arg(long, value_name = "CARD")]
     card: Option<String>,
-    /// Apply the limits of class 1 also to a sender without a password, an identity or a daily limit
+    /// Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit
     #[arg(long)]
     within_limits: bool,
     /// Time until the envelope expires, such as 10m; at most 24h [default: 24h]

@@ -46,7 +46,7 @@ struct Send {
     /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// Apply the limits of class 1 also to a sender without a password, an identity or a daily limit
+    /// Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit
     #[arg(long)]
     within_limits: bool,
     #[command(flatten)]

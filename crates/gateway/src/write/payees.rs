@@ -27,12 +27,19 @@ const AT_ONCE: usize = 256;
 const WAIT: Duration = Duration::from_secs(1);
 
 /// What a gateway's workers remember, so that a rush of claims needs few reads. It has only each tenant's own accounts.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct KnownPayees {
     pub(crate) accounts: KnownCurrencies,
     pub(crate) envelopes: KnownCurrencies,
     /// The payers that have no owner, or are linked to theirs.
     pub(crate) spenders: KnownCurrencies,
+}
+
+impl Default for KnownPayees {
+    fn default() -> Self {
+        let [accounts, envelopes, spenders] = [1 << 21, 1 << 20, 1 << 18].map(KnownCurrencies::new);
+        Self { accounts, envelopes, spenders }
+    }
 }
 
 /// What a request promises to pay later.
@@ -155,9 +162,8 @@ impl Writer {
             Promise::Hold { payee, currency } => {
                 self.judge_hold(key.tenant, payee, currency, reads_end).await
             }
-            // One shard that is away must not stop a rush. A share that cannot be paid goes back.
             Promise::Share { payee, envelope } => {
-                self.judge_share(key.tenant, payee, envelope, reads_end).await.or(Ok(None))
+                self.judge_share(key.tenant, payee, envelope, reads_end).await
             }
         };
         let halt = match verdict {

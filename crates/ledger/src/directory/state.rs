@@ -11,7 +11,7 @@ use super::{CardGate, LEVEL_FIRST, NodeRecord, Placement};
 use crate::feature::Feature;
 use crate::hash;
 use crate::model::id::{AccountId, TenantId, Time};
-use crate::protocol::directory::{Name, Record};
+use crate::protocol::directory::{ERASED_TRAIL, Name, Record};
 use crate::protocol::risk::Reporter;
 
 /// The most names in a directory, including tombstones: about 30 MB. Reports of fraud have a bound of their own.
@@ -22,6 +22,9 @@ pub const ALIASES_MAX: usize = 80_000;
 
 /// Keeps one tenant from using up the alias limit.
 pub const ALIASES_OF_TENANT_MAX: usize = 10_000;
+
+/// The same, with the records of its erased accounts' aliases, which stay as long as idempotency keys do.
+const ALIASES_WITH_ERASED_MAX: usize = 40_000;
 
 /// The minimum time between a table's publication and its effective time.
 pub const TABLE_NOTICE_MS: u64 = 60 * 60 * 1_000;
@@ -251,12 +254,21 @@ impl Directory {
             let own = self.aliases.get(tenant).copied().unwrap_or(0);
             // Such a record takes the place of an alias that is about to be erased.
             if name.is_erased_trail() {
-                return own < 2 * ALIASES_OF_TENANT_MAX;
+                return own < ALIASES_WITH_ERASED_MAX + ALIASES_OF_TENANT_MAX;
             }
-            own < ALIASES_OF_TENANT_MAX && self.aliases.values().sum::<usize>() < ALIASES_MAX
+            own < ALIASES_WITH_ERASED_MAX
+                && (own < ALIASES_OF_TENANT_MAX
+                    || own.saturating_sub(self.erased_trails(*tenant)) < ALIASES_OF_TENANT_MAX)
+                && self.aliases.values().sum::<usize>() < ALIASES_MAX
         };
         let has_own = !matches!(name, Name::Alias(tenant, _) if !is_alias_room(tenant));
         has_own && !self.is_full()
+    }
+
+    fn erased_trails(&self, tenant: TenantId) -> usize {
+        let names =
+            self.records.range(Name::Alias(tenant, ERASED_TRAIL.into())..).map(|(name, _)| name);
+        names.take_while(|it| matches!(it, Name::Alias(owner, _) if *owner == tenant)).count()
     }
 
     pub(crate) fn is_full(&self) -> bool {

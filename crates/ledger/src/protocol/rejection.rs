@@ -44,7 +44,7 @@ generate::rejections! {
         UnknownCurrency,
         #[code("ACCOUNT_NOT_FOUND", 2, NOT_FOUND)]
         #[error("no such account")]
-        #[action("Check the account id. Another tenant's accounts are also reported as not found.")]
+        #[action("Check the account id. Another tenant's accounts are also reported as not found. If it is the payee of a claim or a hold, the key may stay free.")]
         AccountNotFound,
         #[code("ACCOUNT_EXISTS", 3, PRECONDITION)]
         #[error("the account exists already")]
@@ -52,7 +52,7 @@ generate::rejections! {
         AccountExists,
         #[code("ACCOUNT_CLOSED", 4, PRECONDITION)]
         #[error("the account is closed")]
-        #[action("Use a different account. A closed account cannot be reopened.")]
+        #[action("Use a different account. A closed account cannot be reopened. If it is the payee of a claim or a hold, the key may stay free.")]
         AccountClosed,
         #[code("ACCOUNT_FROZEN", 5, PRECONDITION)]
         #[error("the account is frozen")]
@@ -200,7 +200,7 @@ generate::rejections! {
         OrderNotPayable,
         #[code("ENVELOPE_EMPTY", 34, PRECONDITION)]
         #[error("the envelope is empty")]
-        #[action("Do not retry. All shares have been claimed.")]
+        #[action("Do not retry. All shares have been claimed. The key may stay free.")]
         EnvelopeEmpty,
         #[code("ENVELOPE_EXPIRED", 35, PRECONDITION)]
         #[error("the envelope has expired")]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{AccountId, ChargeDetails, ChargeId, ChargeRequest, ChargeState, Freshness};
+use client::{AccountId, ChargeDetails, ChargeId, ChargeRequest, ChargeState, Freshness, Time};
 use serde_json::{Value, json};
 
 use crate::call::{Call, Reply};
@@ -211,8 +211,10 @@ async fn create(call: &Call, trade_type: &str, openid: Option<&str>) -> Result<C
         .with_out_trade_no(number)
         .with_memo(memo)
         .with_metadata(&metadata);
-    if let Some(ttl) = time_to_pay(call).await? {
-        request = request.expiring_in(ttl);
+    let wanted = "a time such as 2027-03-01T10:30:00+08:00";
+    let expiry = input.optional("/time_expire", wanted, |value| parse_deadline(value.as_str()?))?;
+    if let Some(expiry) = expiry {
+        request = request.expiring_in(time_to_pay(merchant.client.clock().await?.time, expiry));
     }
     call.key_mode.save(merchant, "out_trade_no", number).await?;
     // The ledger's duplicate check ignores metadata and compares the time to pay, which shrinks
@@ -224,23 +226,24 @@ async fn create(call: &Call, trade_type: &str, openid: Option<&str>) -> Result<C
     let stored = Transaction::find(merchant, number).await?;
     stored.check_unpaid()?;
     let Transaction(stored) = stored;
-    if stored.metadata != metadata || stored.charge.amount.unsigned_abs() != total.amount.minor() {
+    // The order was created a moment after its time to pay was computed.
+    let has_other_expiry = expiry.zip(stored.created_at).is_some_and(|(expiry, created)| {
+        time_to_pay(created, expiry).abs_diff(time_to_pay(created, stored.charge.expires_at))
+            > TTL_MIN
+    });
+    if stored.metadata != metadata
+        || stored.charge.amount.unsigned_abs() != total.amount.minor()
+        || has_other_expiry
+    {
         let wrong = input.wrong("/out_trade_no", "belongs to an order with other parameters");
         return Err(wrong.with_code(Code::OUT_TRADE_NO_USED));
     }
     Ok(stored.charge.id)
 }
 
-/// The time from now until `time_expire`, by the cluster's clock. As the format prescribes, a time
-/// that is too early or too late is clamped.
-async fn time_to_pay(Call { merchant, input, .. }: &Call) -> Result<Option<Duration>> {
-    let (field, wanted) = ("/time_expire", "a time such as 2027-03-01T10:30:00+08:00");
-    let Some(expiry) = input.optional(field, wanted, |value| parse_deadline(value.as_str()?))?
-    else {
-        return Ok(None);
-    };
-    let now = merchant.client.clock().await?.time;
-    Ok(Some(Duration::from_millis(expiry.0.saturating_sub(now.0)).clamp(TTL_MIN, TTL_MAX)))
+/// As the format prescribes, an expiry that is too early or too late is clamped.
+fn time_to_pay(from: Time, expiry: Time) -> Duration {
+    Duration::from_millis(expiry.0.saturating_sub(from.0)).clamp(TTL_MIN, TTL_MAX)
 }
 
 pub(crate) async fn query(call: Call) -> Result<Reply> {

@@ -103,7 +103,11 @@ fn wrong_fields(site: &Site, order: &Value) {
 
 fn repeated_orders(site: &Site, order: &Value) {
     assert_eq!(site.ok(NATIVE, order), site.ok(NATIVE, order));
-    for other in [with(order, "/amount/total", 1), with(order, "/description", "Coffee")] {
+    for other in [
+        with(order, "/amount/total", 1),
+        with(order, "/description", "Coffee"),
+        with(order, "/time_expire", "2027-03-01T12:00:00+08:00"),
+    ] {
         assert_error(site.call(SHOP, NATIVE, &other), 403, "OUT_TRADE_NO_USED");
     }
 }
