@@ -19,7 +19,7 @@ use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
 use crate::model::ids::record_id;
 use crate::model::rate::Fee;
-use crate::repayment::{ANY_AMOUNT, Bank, BankCard, Repeat, check_repeat};
+use crate::repayment::{Bank, BankCard, Repeat, check_repeat, doubted_debits};
 use crate::risk::{Kind, Source};
 use crate::tables::{Cards, Payments};
 
@@ -71,8 +71,8 @@ impl CreditUse {
         }
     }
 
-    /// The price of a repayment grows with its interest, so a lost one may have been up to a tenth smaller. Any debit may have
-    /// paid what autopay would.
+    /// The price of a repayment grows with its interest, so a lost one may have been up to a tenth smaller. Autopay has
+    /// [left out](Borrower::doubted) every lost one.
     fn repeat_of(self, account: AccountId, card: &BankCard, amount: Amount) -> Repeat<'_> {
         let (minor, is_scheduled) = (amount.minor(), matches!(self, Self::Autopay(_)));
         let (side, least) = if matches!(self, Self::Draw(..)) {
@@ -80,7 +80,7 @@ impl CreditUse {
         } else {
             (Bank::Payers, minor.saturating_sub(minor / 10))
         };
-        let amounts = if is_scheduled { ANY_AMOUNT } else { least..=minor };
+        let amounts = if is_scheduled { 0..=0 } else { least..=minor };
         Repeat { account, card, side, amounts, is_scheduled }
     }
 
@@ -108,6 +108,14 @@ impl<'a> Borrower<'a> {
 
     pub(crate) fn can_debit(&self, card: CardId) -> bool {
         matches!(self.record(None), Ok(Some((_, body))) if body.owns_card(card))
+    }
+
+    /// What a card may have paid in debits that a restore has lost without their notes.
+    pub(crate) fn doubted(&self, card: CardId) -> u64 {
+        let is_restored = self.present.directory.card_gates().next().is_some();
+        let record = is_restored.then(|| self.record(None).ok()?).flatten();
+        let card = record.and_then(|(_, body)| payers_card(&body, card).ok());
+        card.map_or(0, |card| doubted_debits(self.account, &card, self.present))
     }
 
     pub(crate) fn card_order_max(&self) -> u64 {

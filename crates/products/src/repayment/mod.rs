@@ -28,8 +28,8 @@ pub use settlement::{SETTLE_DAYS_MAX, settlement};
 pub(crate) use suspense::pay_through;
 pub use suspense::{clearing, correction, uncollected};
 pub(crate) use under_way::is_under_way;
-pub(crate) use unnoted::{ANY_AMOUNT, Repeat, check_repeat};
 pub use unnoted::{DOUBT_MS, Unnoted};
+pub(crate) use unnoted::{Repeat, check_repeat, doubted_debits};
 
 pub use crate::event::repayment::{Kind, State};
 pub use crate::model::ids::clearing_id;

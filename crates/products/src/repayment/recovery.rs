@@ -353,7 +353,9 @@ pub(super) fn return_shortfall(order: &Order, body: &Body, present: Present<'_>)
 /// Counts a refund that has reached the card as handled, and tells it how much of it the wallet has.
 fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amount) -> Step {
     body.recovery.keeps_money = true;
-    let has_payee = body.course.is_some_and(|it| matches!(it.state(), State::Done | State::Paying));
+    // A payment without a note may not have heard its bank yet.
+    let has_payee =
+        body.course.is_some_and(|it| !matches!(it.state(), State::Refunded | State::NotFunded));
     let in_wallet = if has_payee { body.refunds.handle(amount.minor()) } else { amount.minor() };
     if let Ok(rest) = Amount::from_minor(amount.minor().saturating_sub(in_wallet))
         && body.recovery.claims.len() < CLAIMS_MAX

@@ -29,7 +29,7 @@ pub const DOUBT_MS: u64 = 90 * DAY_MS;
 /// How long a schedule may repeat a lost payment: less than a month, so that its next payment of that amount is made.
 const SCHEDULE_DOUBT_MS: u64 = 25 * DAY_MS;
 
-pub(crate) const ANY_AMOUNT: RangeInclusive<u64> = 1..=u64::MAX;
+const ANY_AMOUNT: RangeInclusive<u64> = 1..=u64::MAX;
 
 /// The upper bits of a doubt's group. The others have the bank, the slot and the side.
 const GROUPS: u128 = 0xd0b7 << 112;
@@ -196,10 +196,22 @@ pub(crate) fn check_repeat(new: &Repeat<'_>, present: Present<'_>) -> Result<(),
     if gate.state == GateState::Dropped {
         return Err(Rejection::PaymentDeclined);
     }
+    let until = alike(new, present).map(|(_, until)| until).max();
+    until.map_or(Ok(()), |until| Err(Rejection::PossibleRepeat { until }))
+}
+
+/// The sum of a card's debits that may have paid a debt already, in minor units. Autopay takes that much less from the card.
+pub(crate) fn doubted_debits(account: AccountId, card: &BankCard, present: Present<'_>) -> u64 {
+    let any = Repeat { account, card, side: Bank::Payers, amounts: ANY_AMOUNT, is_scheduled: true };
+    alike(&any, present).map(|(amount, _)| amount.minor()).fold(0, u64::saturating_add)
+}
+
+/// The amount and the end of each doubt that stands for such a payment.
+fn alike(new: &Repeat<'_>, present: Present<'_>) -> impl Iterator<Item = (Amount, Time)> {
     let doubts = present.group(group_of(new.card.bank, new.account.slot(), new.side));
     let doubts =
         doubts.filter(|order| order.id.kind() == Some(AccountKind::Repayment)).map(Body::of);
-    let is_alike = |doubt: &Body| {
+    let is_alike = move |doubt: &Body| {
         let is_same_card = match doubt.terms.card(new.side).map_or("", |it| &it.card) {
             "" => doubt.recovered_for().is_none_or(|account| account == new.account),
             token => token == new.card.card,
@@ -207,10 +219,8 @@ pub(crate) fn check_repeat(new: &Repeat<'_>, present: Present<'_>) -> Result<(),
         doubt.recovery.is_doubt && is_same_card && new.amounts.contains(&doubt.terms.amount.minor())
     };
     let shorter = if new.is_scheduled { DOUBT_MS - SCHEDULE_DOUBT_MS } else { 0 };
-    match doubts.filter(is_alike).map(|doubt| doubt.until.minus_ms(shorter)).max() {
-        Some(until) if present.now < until => Err(Rejection::PossibleRepeat { until }),
-        Some(_) | None => Ok(()),
-    }
+    let ends = move |doubt: Body| (doubt.terms.amount, doubt.until.minus_ms(shorter));
+    doubts.filter(is_alike).map(ends).filter(move |(_, until)| present.now < *until)
 }
 
 /// [`check_repeat`] for each card of a payment that is being created.

@@ -269,6 +269,8 @@ impl Draft<'_> {
     /// collected.
     fn collect_from(&mut self, card: Option<CardId>, id: ActivityId, owed: u64) -> u64 {
         let most = if card.is_some() { self.card_order_max() } else { self.spendable() };
+        let doubted = self.borrower.as_ref().zip(card).map_or(0, |(it, card)| it.doubted(card));
+        let owed = owed.saturating_sub(doubted);
         let (date, minor) = (self.body.line.today(), owed.min(most));
         let activity = Activity { card, ..Activity::new(id, ActivityKind::Repayment, date, minor) };
         let operation = Operation::Repay(funds(card), minor, Allocation::OldestFirst);

@@ -47,6 +47,10 @@ impl Row {
         self.call.reference
     }
 
+    pub(super) fn is_slow(&self) -> bool {
+        self.at < self.decided_at
+    }
+
     fn word(&self, now: Time) -> Word {
         match (now < self.decided_at, self.is_paid) {
             (true, _) => Word::Processing,

@@ -85,7 +85,7 @@ fn a_retry_waits_for_the_gate_and_then_replays_with_the_money_where_it_was() {
         town.wait(HOUR_MS);
         assert_eq!(town.send(&sent), None, "{call:?}");
         town.recover();
-        town.wait(MINUTE_MS);
+        town.wait(HOUR_MS);
         let again = town.send(&sent).unwrap().unwrap();
         // Only its first request names the repayment.
         assert!(again == first || call == Call::RepaymentOfUnboundCard, "{call:?}");
@@ -207,12 +207,11 @@ fn refunds_without_notes_are_not_added_up_and_sent_again() {
 }
 
 #[test]
-fn autopay_spares_a_card_whose_repayment_had_no_note() {
+fn autopay_takes_a_repayment_without_a_note_from_the_wallet_and_the_rest_from_the_card() {
     let (mut town, ..) = Town::having_lost(LEVEL_5, Call::CreditRepayment);
     town.recover();
     town.wait_until(midnight("02-11"));
-    assert_eq!(town.banks.sum(Bank::Payers), AMOUNT);
-    assert_eq!(town.owed(BORROWER).principal, BILL - AMOUNT);
+    assert_eq!((town.banks.sum(Bank::Payers), town.owed(BORROWER).total()), (BILL, 0));
 }
 
 #[test]

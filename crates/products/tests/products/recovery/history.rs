@@ -13,7 +13,7 @@ use strum::VariantArray;
 
 use super::bank::{BANKS, Mood, RELIABLE, Row};
 use super::cluster::Cluster;
-use super::town::{AUTOPAY, BILL, BORROWER, Call, DRAWER, POOR, Sent, Town, UNIT};
+use super::town::{AUTOPAY, BILL, BORROWER, Call, DRAWER, POOR, Sent, Town, UNIT, midnight};
 use super::{DAY_MS, HOUR_MS, MINUTE_MS};
 use crate::sample::Dice;
 
@@ -142,12 +142,10 @@ impl History {
         assert!(self.town.live.recover(&mut self.town.banks, u64::MAX).is_ok());
         self.wait(2 * HOUR_MS);
         self.old.clear();
-        let mut days = 0;
-        for last_day in [1, 30, 89] {
-            let day = days + self.dice.below(last_day - days + 1);
-            self.wait((day - days) * DAY_MS);
+        for (first_day, days) in [(0, 12), (12, 30), (42, 48)] {
+            let day = first_day + self.dice.below(days);
+            self.town.wait_until(midnight("02-07").plus_ms(day * DAY_MS));
             (0..5).for_each(|_| self.retry());
-            days = day;
         }
         (0..2 * self.sent.len()).for_each(|turn| self.send(turn % self.sent.len()));
         // An envelope expires, and its bank decides.
@@ -197,17 +195,20 @@ impl History {
                 }
             }
         }
-        let mut repaid = 0;
-        for row in self.town.banks.paid(Bank::Payers).filter(|it| it.call.card.ends_with(RELIABLE))
-        {
-            repaid += row.call.amount.minor();
-            let is_by_hand = row.call.amount.minor().is_multiple_of(UNIT);
-            ensure(is_by_hand || repaid <= BILL, || format!("autopay took {repaid}: {row:?}"))?;
+        let repaid =
+            || self.town.banks.paid(Bank::Payers).filter(|it| it.call.card.ends_with(RELIABLE));
+        let is_by_hand = |row: &Row| row.call.amount.minor().is_multiple_of(UNIT);
+        for row in repaid().filter(|row| !is_by_hand(row)) {
+            // The borrower may pay on top of autopay, also in the second in which that runs.
+            let counts =
+                |it: &&Row| it.at.plus_ms(if is_by_hand(it) { 1_000 } else { 0 }) <= row.at;
+            let sum: u64 = repaid().filter(counts).map(|it| it.call.amount.minor()).sum();
+            ensure(sum <= BILL, || format!("autopay has brought the debits to {sum}: {row:?}"))?;
         }
         Ok(())
     }
 
-    /// The books have exactly what the banks have paid.
+    /// The books have exactly what the banks have paid. A payment without a note that its bank had yet to decide is left to reconciliation.
     pub(super) fn check_banks(&self) -> Result<(), Fault> {
         let Town { live, banks } = &self.town;
         live.audit();
@@ -215,7 +216,14 @@ impl History {
             |kind: fn(u16) -> AccountKind| BANKS.map(|it| live.total(kind(it))).iter().sum();
         let booked: [u64; 2] = [total(AccountKind::BankIn), total(AccountKind::BankOut)];
         let paid = [banks.sum(Bank::Payers), banks.sum(Bank::Cards)];
-        ensure(booked == paid, || format!("the books have {booked:?}, and the banks {paid:?}"))
+        let is_left = |row: &&Row| self.rules != Rules::Newest && row.is_slow();
+        let left = [Bank::Payers, Bank::Cards].map(|side| {
+            banks.paid(side).filter(is_left).map(|it| it.call.amount.minor()).sum::<u64>()
+        });
+        let agrees = |side: usize| (paid[side] - left[side]..=paid[side]).contains(&booked[side]);
+        ensure(agrees(0) && agrees(1), || {
+            format!("the books have {booked:?}, and the banks {paid:?}")
+        })
     }
 
     /// Suspense has only what a wallet lacked, every draw is owed, and the borrower was never late.
