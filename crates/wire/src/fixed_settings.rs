@@ -20,6 +20,9 @@ const API_KEYS: &str = "api_keys";
 /// The secrets under which passwords may be stored. Nothing tells which of them are still needed, so none is ever dropped.
 pub const PASSWORDS_SECRET: &str = "passwords.secret";
 
+/// Present once the cluster has had a bank, which keeps its payments under this name.
+pub const CLUSTER_NAME: &str = "name";
+
 /// Present once a process has had a risk hook, and [`ABSENT`] once its removal was accepted.
 pub const RISK_HOOK: &str = "risk";
 
@@ -182,6 +185,10 @@ impl ChangedSetting {
             Some("banks") => {
                 ("set it back", "stored cards and open repayments would go to another bank")
             }
+            Some(CLUSTER_NAME) => (
+                "set it back",
+                "a restore would not find the payments that were made under the old name",
+            ),
             Some("passwords") if key == "passwords.secret_for_owners" => (
                 "this secret never rotates; set `passwords.secret_for_owners` to the file of the former `passwords.secret`",
                 "a customer's next wallet would count as another person's",

@@ -46,5 +46,7 @@ pub use admin_error::AdminError;
 pub use envelope_view::EnvelopeView;
 pub use erased::{Encoded, Streamed, Unary};
 pub use failure::Failure;
-pub use fixed_settings::{ChangedSetting, FixedSettings, PASSWORDS_SECRET, RISK_HOOK};
+pub use fixed_settings::{
+    CLUSTER_NAME, ChangedSetting, FixedSettings, PASSWORDS_SECRET, RISK_HOOK,
+};
 pub use reply::Reply;

@@ -205,11 +205,16 @@ fn a_gate_that_was_opened_anyway_is_audited_and_can_still_be_booked() {
 }
 
 #[test]
-fn a_drill_fences_nobody() {
+fn neither_a_drill_nor_another_name_takes_over_the_cards() {
     let mut site = Site::new(3_600, "");
     site.open("acc_lin", VISA);
     site.back_up();
     let drill = site.restore("--drill");
+    let topology = std::fs::read_to_string(site.old.home.path().join("cluster.toml")).unwrap();
+    let renamed = topology.replacen("name = \"", "name = \"other-", 1);
+    std::fs::write(site.old.home.path().join("renamed.toml"), renamed).unwrap();
+    let restore = "cluster restore backup --topology renamed.toml --node 1 --data new";
+    assert_refused(&site.old, restore, "`name` is other-");
     assert_refused(&drill, RECOVER, "drill");
     assert_refused(&drill, "repayment recover --bank sim --open-anyway practice", "drill");
     site.old.start_node(1);

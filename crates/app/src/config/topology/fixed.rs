@@ -1,7 +1,7 @@
 //! Which settings of a topology its stored data depends on.
 
 use access::MacKey;
-use wire::{FixedSettings, PASSWORDS_SECRET, RISK_HOOK};
+use wire::{CLUSTER_NAME, FixedSettings, PASSWORDS_SECRET, RISK_HOOK};
 
 use super::Topology;
 
@@ -31,7 +31,8 @@ impl Topology {
         let secrets = secrets.into_iter().filter_map(|(key, fingerprints)| {
             Some((key.to_owned(), FixedSettings::secrets(fingerprints?.into_iter())))
         });
-        banks.chain(secrets).chain(self.risk_hook()).collect()
+        let name = self.banks.first().map(|_| (CLUSTER_NAME.to_owned(), self.name.clone()));
+        banks.chain(name).chain(secrets).chain(self.risk_hook()).collect()
     }
 
     fn risk_hook(&self) -> Option<(String, String)> {

@@ -22,7 +22,7 @@ use app::config::{StoreKind, Topology};
 use app::exit::Failure;
 use app::output::{Paint, Show};
 use app::settings_file::SettingsFile;
-use wire::FixedSettings;
+use wire::{CLUSTER_NAME, FixedSettings};
 
 /// Flags that choose a state of a continuous backup.
 #[derive(Clone, Debug, clap::Args)]
@@ -267,7 +267,7 @@ pub(super) fn restore(
     }
     let folders = folders(dir, manifest)?;
     let birth = order.birth.unwrap_or_else(|| new_restore_id(&config, order.is_drill));
-    let settings = settings(manifest, topology)?.with_drill(birth.is_drill());
+    let settings = settings(manifest, topology, birth.is_drill())?;
     // Recorded before the node can start, or an interrupted drill could call banks.
     let record = || {
         let recorded = SettingsFile::open(order.data)
@@ -297,7 +297,10 @@ pub(super) fn restore(
         drill: settings.is_drill(),
         until: times.map(|(until_ms, _)| time_text(until_ms)),
         complete_until,
-        repeat: order.birth.is_none().then(|| Checklist::new(lost_since, &old)),
+        repeat: order
+            .birth
+            .is_none()
+            .then(|| Checklist::new(lost_since, &old, !topology.banks.is_empty())),
     })
 }
 
@@ -390,8 +393,15 @@ fn check_restore_id(
 }
 
 /// The backup's fixed settings, provided that the topology agrees with them.
-fn settings(manifest: &Manifest, topology: &Topology) -> Result<FixedSettings, Failure> {
-    let stored: FixedSettings = manifest.settings.clone().into_iter().collect();
+fn settings(
+    manifest: &Manifest,
+    topology: &Topology,
+    is_drill: bool,
+) -> Result<FixedSettings, Failure> {
+    // A drill calls no bank, so it may have any name.
+    let is_kept = |(key, _): &(String, String)| !is_drill || key != CLUSTER_NAME;
+    let stored = FixedSettings::from_iter(manifest.settings.clone().into_iter().filter(is_kept))
+        .with_drill(is_drill);
     let merged = stored.merged(&topology.fixed_settings(), &topology.accepted_changes());
     stored.check_day_offset(topology.day_offset()).and(merged).map_err(|changed| {
         Failure::coded("BACKUP_MISMATCH", changed.to_string()).with_hint(changed.advice())

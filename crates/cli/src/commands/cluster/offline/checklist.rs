@@ -24,21 +24,29 @@ pub(super) struct Checklist {
     since: String,
     /// The stored API keys that work, whether or not they were revoked after that.
     api_keys: Vec<String>,
+    /// Whether cards wait for `paycore repayment recover`.
+    cards_wait: bool,
     steps: [&'static str; REVOCATIONS.len()],
 }
 
 impl Checklist {
-    pub(super) fn new(since: String, directory: &Directory) -> Self {
+    pub(super) fn new(since: String, directory: &Directory, cards_wait: bool) -> Self {
         let keys = directory.changes(0).filter_map(|(_, name, record)| match (name, record) {
             (Name::ApiKey(name), Record::ApiKey(_)) => Some(name.clone()),
             _ => None,
         });
-        Self { since, api_keys: keys.collect(), steps: REVOCATIONS }
+        Self { since, api_keys: keys.collect(), cards_wait, steps: REVOCATIONS }
     }
 }
 
 impl fmt::Display for Checklist {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.cards_wait {
+            writeln!(
+                f,
+                "cards and debts wait: start the cluster, and run `paycore repayment recover`"
+            )?;
+        }
         writeln!(f, "sessions have ended, and device keys and merchant keys need confirming")?;
         write!(f, "before clients return, repeat what was revoked after {}:", self.since)?;
         if !self.api_keys.is_empty() {

@@ -26,15 +26,6 @@ pub(super) fn check_recoverable(
         )
         .with_hint("empty every node's directory, and restore the first node without --restore-id"));
     }
-    let (old, new) = (&manifest.cluster, &topology.name);
-    if old != new {
-        let what = format!(
-            "`name` is `{new}` in the topology, but the banks know the backup's cluster as `{old}`"
-        );
-        return Err(
-            Failure::coded("BACKUP_MISMATCH", what).with_hint(format!("set `name = \"{old}\"`"))
-        );
-    }
     Ok(())
 }
 
