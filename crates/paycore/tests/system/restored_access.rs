@@ -7,7 +7,7 @@ use std::net::TcpStream;
 
 use crate::phone::Phone;
 use crate::script::{Script, Step, first_word};
-use crate::support::{Cluster, PATIENCE, get};
+use crate::support::{Cluster, PATIENCE, get, until};
 
 const BACK_UP: &str = "cluster backup backup --topology cluster.toml";
 const RESTORE: &str = "cluster restore backup --topology cluster.toml --node 1 --data n1";
@@ -68,13 +68,14 @@ stolen as $session !DEVICE_KEY_NOT_FOUND $me:pay {"payee": "$shop", "amount": ¥
 - $shop/credentials !> needs_confirmation
 - $me ~> 8800"#;
 
-/// The backup of a restored cluster has confirmed keys and an unconfirmed one.
+/// The backup of a restored cluster has confirmed keys and an unconfirmed one. A consent with the password confirms a key too.
 const AFTER_A_SECOND_RESTORE: &str = r#"
 - $me ~> 8800
 own !DEVICE_KEY_NOT_FOUND $me:pay {"payee": "$shop", "amount": ¥2}
 stolen !DEVICE_KEY_NOT_FOUND $me:pay {"payee": "$shop", "amount": ¥50}
 - as $merchant !PERMISSION_DENIED $charge:refund {"units_minor": 100}
-own $me/authorizations {"password": "834159", "payments": [{"payee": "$shop", "amount": ¥3}]}
+own !DEVICE_KEY_NOT_FOUND $me/funding-order {"sources": ["wallet"]}
+own $me/funding-order {"sources": ["wallet"], "password": "834159"}
 own $me:pay {"payee": "$shop", "amount": ¥2}"#;
 
 struct Story {
@@ -149,7 +150,7 @@ fn a_restore_names_the_api_keys_that_work_again() {
         let made = cluster.json("keys new --tenant 0 --scope admin --name root --file keys.toml");
         made["key"].as_str().unwrap().clone_into(&mut root);
     });
-    cluster.introduced();
+    until("it serves", || (cluster.run(&format!("audit --api-key {root}")).0 == 0).then_some(()));
     let as_root = |words: &str| cluster.json(&format!("{words} --api-key {root}"));
     for name in ["retired", "leaked"] {
         as_root(&format!("keys new --tenant 7 --scope read --name {name}"));
