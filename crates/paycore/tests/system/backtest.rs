@@ -159,7 +159,7 @@ fn a_backtest_gives_each_payment_the_points_and_the_verdict_that_the_ledger_gave
         cluster.json(&format!("export {format} --format {format}"));
         let flags =
             "--rules all.rules --reports frauds.csv --wallets wallets.csv --features features.csv";
-        let summary = cluster.json(&format!("risk backtest {format} {flags}"));
+        let summary = cluster.json(&format!("risk backtest {format} {flags} --day-offset +08:00"));
         assert_eq!(summary["payments"], json!({"frauds": 7, "honest": 30}));
         let features = fs::read_to_string(home.join("features.csv")).unwrap();
         let rows = features.lines().skip(1).map(|line| line.split(',').collect::<Vec<_>>());
@@ -205,7 +205,8 @@ impl Files {
     fn backtest(&self, flags: &str) -> Result<String, String> {
         let mut command = Command::new(BINARY);
         command.args(["risk", "backtest"]).args(flags.split_whitespace());
-        let output = command.current_dir(&self.0).env_clear().output().unwrap();
+        let output =
+            command.current_dir(&self.0).env_clear().env("HOME", self.0.path()).output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap();
         if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
     }
@@ -225,7 +226,9 @@ fn a_backtest_counts_what_each_rule_stops_and_leaves_out_a_rule_that_it_cannot_r
         rule cash_out: deny if source = balance
         shadow small: deny if amount_minor <= 100",
     );
-    let flags = "books --rules try.rules --reports frauds.csv";
+    let out = files.backtest("books --rules try.rules").unwrap();
+    assert!(out.contains("Not tested: early, which needs hour."), "{out}");
+    let flags = "books --rules try.rules --reports frauds.csv --day-offset +08:00";
     let out = files.backtest(flags).unwrap();
     let lines: Vec<_> =
         out.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();

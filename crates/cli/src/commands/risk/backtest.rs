@@ -15,14 +15,14 @@ use app::exit::Failure;
 use app::output::Screen;
 use export::Transfers;
 use jiff::Timestamp;
-use ledger::{DayOffset, Time};
+use ledger::{Currency, DayOffset, Time};
 use objects::Location;
 use products::BusinessDate;
-use products::risk::{DEFAULT_RULES, Rules};
+use products::risk::{DEFAULT_RULES, Feature, Rules};
 
 use self::feature_file::FeatureFile;
 use self::inputs::Reports;
-use self::replay::{Receivers, Replay};
+use self::replay::{LACKED, Receivers, Replay};
 use self::tally::Tally;
 use crate::commands::export::failure;
 
@@ -55,9 +55,9 @@ pub(super) struct Args {
     /// Write each payment's features, verdict and label to this CSV file
     #[arg(long, value_name = "FILE")]
     features: Option<PathBuf>,
-    /// The cluster's offset from UTC, for the feature `hour`
-    #[arg(long, value_name = "OFFSET", default_value_t, allow_hyphen_values = true)]
-    day_offset: DayOffset,
+    /// The cluster's offset from UTC, such as +08:00. The feature `hour` needs it
+    #[arg(long, value_name = "OFFSET", allow_hyphen_values = true)]
+    day_offset: Option<DayOffset>,
     /// Encoding of a table without a byte order mark, such as gb18030 [default: utf-8]
     #[arg(long, value_name = "NAME", value_parser = spreadsheet::parse_encoding)]
     encoding: Option<&'static encoding_rs::Encoding>,
@@ -71,7 +71,7 @@ pub(super) struct Args {
 
 impl Args {
     pub(super) fn run(&self, screen: &Screen) -> Result<(), Failure> {
-        self.day_offset.adopt();
+        self.day_offset.unwrap_or_default().adopt();
         let rules = match &self.rules {
             Some(path) => super::read_rules(path)?.1,
             None => {
@@ -83,14 +83,15 @@ impl Args {
         let reports = self.reports.as_deref().map(|it| Reports::read(it, &options)).transpose()?;
         let wallets =
             self.wallets.as_deref().map(|it| inputs::wallets(it, &options)).transpose()?;
-        let mut file = self.features.as_deref().map(FeatureFile::create).transpose()?;
         let location =
             Location::parse(&self.location).map_err(|why| Failure::usage(why.to_string()))?;
         let export = Transfers::open(&location).map_err(failure)?;
 
-        let survey = self.survey(&export)?;
-        let mut tally = Tally::new(&rules, survey.has_other_currencies, reports.is_some());
-        let mut replay = Replay::new(survey.receivers, reports.unwrap_or_default(), wallets);
+        let (receivers, lacked) = self.survey(&export)?;
+        let file = self.features.as_deref().map(|it| FeatureFile::create(it, &lacked));
+        let (mut file, mut tally) =
+            (file.transpose()?, Tally::new(&rules, &lacked, reports.is_some()));
+        let mut replay = Replay::new(receivers, reports.unwrap_or_default(), wallets);
         let period =
             self.since.map_or(Time(0), log_time)..self.until.map_or(Time(u64::MAX), log_time);
         for day in export.days() {
@@ -110,29 +111,27 @@ impl Args {
         screen.show(&tally.summary(&replay, self.wallets.is_some()))
     }
 
-    /// Reads the export once for what a payment needs from later days.
-    fn survey(&self, export: &Transfers) -> Result<Survey, Failure> {
-        let mut survey = Survey::default();
+    /// Reads the export once for what a payment needs from later days, and for the features that it lacks.
+    fn survey(&self, export: &Transfers) -> Result<(Receivers, Vec<Feature>), Failure> {
+        let (mut receivers, mut needs_rates) = (Receivers::default(), false);
         for day in export.days() {
             let legs = export.legs(day).map_err(failure)?;
             let mut times = legs.first().into_iter().chain(legs.last()).map(|it| it.posting.at);
-            if times.any(|at| BusinessDate::at(at).to_string() != day) {
-                let why = format!("the export's day {day} does not end at {}", self.day_offset);
+            if let Some(offset) = self.day_offset
+                && times.any(|at| BusinessDate::at(at).to_string() != day)
+            {
+                let why = format!("the export's day {day} does not end at {offset}");
                 return Err(Failure::usage(why).with_hint("give the cluster's --day-offset"));
             }
-            for leg in &legs {
-                survey.receivers.add(leg);
-                survey.has_other_currencies |= leg.currency != ledger::Currency::CNY;
-            }
+            legs.iter().for_each(|leg| receivers.add(leg));
+            needs_rates |= legs.iter().any(|leg| leg.currency != Currency::CNY);
         }
-        Ok(survey)
+        let (converted, hour) = (
+            needs_rates.then_some(Feature::AmountCny),
+            self.day_offset.is_none().then_some(Feature::Hour),
+        );
+        Ok((receivers, converted.into_iter().chain(hour).chain(LACKED).collect()))
     }
-}
-
-#[derive(Default)]
-struct Survey {
-    receivers: Receivers,
-    has_other_currencies: bool,
 }
 
 fn log_time(time: Timestamp) -> Time {

@@ -7,11 +7,10 @@ use std::path::{Path, PathBuf};
 use app::exit::Failure;
 use export::Leg;
 use jiff::Timestamp;
-use ledger::Currency;
 use products::risk::{Feature, Kind, Score};
 use tempfile::NamedTempFile;
 
-use super::replay::{LACKED, Replayed};
+use super::replay::Replayed;
 
 /// The columns before the features.
 const HEAD: &str = "transfer_id,booked_at,payer,payee,is_fraud,verdict,points";
@@ -19,24 +18,27 @@ const HEAD: &str = "transfer_id,booked_at,payer,payee,is_fraud,verdict,points";
 /// It appears under its name only once it is whole.
 pub(super) struct FeatureFile {
     path: PathBuf,
+    features: Vec<Feature>,
     file: BufWriter<NamedTempFile>,
 }
 
 impl FeatureFile {
     /// Replaces only a file of its own kind, since the flag stands beside those that name the inputs.
-    pub(super) fn create(path: &Path) -> Result<Self, Failure> {
+    pub(super) fn create(path: &Path, lacked: &[Feature]) -> Result<Self, Failure> {
         if fs::symlink_metadata(path).is_ok_and(|it| !it.is_file() || !has_features(path)) {
             let why = format!("--features: {} exists, and is no file of features", path.display());
             return Err(Failure::usage(why).with_hint("choose another name"));
         }
+        let features: Vec<_> =
+            Feature::ALL.iter().copied().filter(|it| !lacked.contains(it)).collect();
         let create = || {
             let mut file = BufWriter::new(NamedTempFile::new_in(path.parent().unwrap_or(path))?);
             write!(file, "{HEAD}")?;
-            features().try_for_each(|it| write!(file, ",{}", it.name()))?;
+            features.iter().try_for_each(|it| write!(file, ",{}", it.name()))?;
             writeln!(file).map(|()| file)
         };
         let file = create().map_err(|why| Failure::io(path.display(), &why))?;
-        Ok(Self { path: path.to_owned(), file })
+        Ok(Self { path: path.to_owned(), features, file })
     }
 
     pub(super) fn write(
@@ -45,7 +47,7 @@ impl FeatureFile {
         payment: &Replayed,
         score: &Score,
     ) -> Result<(), Failure> {
-        write_row(&mut self.file, leg, payment, score)
+        write_row(&mut self.file, &self.features, leg, payment, score)
             .map_err(|why| Failure::io(self.path.display(), &why))
     }
 
@@ -61,13 +63,10 @@ fn has_features(path: &Path) -> bool {
     File::open(path).and_then(|mut it| it.read_exact(&mut head)).is_ok() && head == HEAD.as_bytes()
 }
 
-fn features() -> impl Iterator<Item = Feature> {
-    Feature::ALL.iter().copied().filter(|it| !LACKED.contains(it))
-}
-
 /// No cell needs quotes: each is an id, a number or a word of ours.
 fn write_row(
     file: &mut impl io::Write,
+    features: &[Feature],
     leg: &Leg,
     payment: &Replayed,
     score: &Score,
@@ -76,13 +75,12 @@ fn write_row(
     let payee = payment.receiver.map(|it| it.to_string()).unwrap_or_default();
     write!(file, "{},{at:.3},{},{payee},", leg.transfer, leg.payer)?;
     write!(file, "{},{},{}", u8::from(payment.is_fraud), score.verdict.name(), score.points)?;
-    for feature in features() {
+    for &feature in features {
         let value = payment.features[feature];
         let kind = Kind::ALL.iter().find(|it| feature == Feature::Kind && **it as u64 == value);
         match (feature, kind) {
             (_, Some(kind)) => write!(file, ",{}", kind.name())?,
             (Feature::Currency, _) => write!(file, ",{}", leg.currency.code())?,
-            (Feature::AmountCny, _) if leg.currency != Currency::CNY => write!(file, ",")?,
             _ => write!(file, ",{value}")?,
         }
     }

@@ -8,7 +8,7 @@ use ledger::Currency;
 use products::risk::{Feature, Rules, Score, Verdict};
 use serde::Serialize;
 
-use super::replay::{LACKED, LACKED_KINDS, Replay, Replayed};
+use super::replay::{LACKED_KINDS, Replay, Replayed};
 use crate::commands::risk::lists::rule_name;
 use crate::commands::views::Amount;
 
@@ -99,10 +99,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub(super) fn new(rules: &Rules, has_other_currencies: bool, has_reports: bool) -> Self {
-        // An export has no rates of exchange.
-        let converted = has_other_currencies.then_some(Feature::AmountCny);
-        let lacked: Vec<_> = converted.into_iter().chain(LACKED).collect();
+    pub(super) fn new(rules: &Rules, lacked: &[Feature], has_reports: bool) -> Self {
         let outcomes = rules.names().enumerate().map(|(place, (name, is_shadow))| {
             let read = rules.features().filter(|(of, it)| *of == place && lacked.contains(it));
             let kinds = rules.kinds().filter(|(of, it)| *of == place && LACKED_KINDS.contains(it));
@@ -183,6 +180,9 @@ impl Summary {
         {
             let lacks = lacks.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
             notes.push(format!("Not tested: {rule}, which needs {lacks}."));
+        }
+        if self.rules.iter().any(|it| it.lacks.contains(Feature::Hour.name())) {
+            notes.push("For hour, give the cluster's --day-offset.".to_owned());
         }
         if !self.has_reports {
             notes.push("Without --reports, every payment counts as honest.".to_owned());
