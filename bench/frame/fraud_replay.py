@@ -94,7 +94,8 @@ class Cluster:
         self.reports.append((last_part(transfer), (await self.call("fraud-reports", {"transfer": transfer}, http))["post_time"]))
 
     async def scores(self) -> Scores:
-        scores, query = {}, {"limit": "1000"}
+        scores: Scores = {}
+        query = {"limit": "1000"}
         while True:
             page = await self.call(f"risk/findings?{urlencode(query)}")
             scores |= {last_part(it["subject"]): (it["points"], it["verdict"]) for it in page["data"]}

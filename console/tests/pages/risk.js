@@ -39,9 +39,9 @@ test('Risk: findings with their rules, a chart for each rule, and reports', asyn
     await user.sees('Matched 1, of which stopped 0', chart('large'));
     await user.sees('Matched 2, of which stopped 1', chart('busy'));
     assert.match(await chart('busy').locator('rect title').last().textContent(), /: 2$/);
+    await user.audit('risk');
     await page.getByText('The published rule file').click();
     await user.sees(MARKUP);
-    await user.audit('risk');
 
     await findings.getByLabel('Rule', { exact: true }).selectOption('reported_payee');
     await user.row('¥250.00', 'large').waitFor({ state: 'detached' });

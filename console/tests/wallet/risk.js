@@ -121,15 +121,14 @@ test('Wallet risk: a challenged autopay for another person’s card is set after
   context.after(() => api('risk/rules:publish', { text }));
   await api('risk/rules:publish', { text: 'rule others: challenge if kind = others_card' });
   await onPhone(await signedIn(me, `/autopay/${card.split('/').pop()}`), { refusals: [/:autopay$/, /\/bill$/] }, async (phone) => {
-    await phone.choose(/fixed/i);
-    await phone.fill({ Amount: '50', Day: '9' });
-    await phone.main.locator('form .primary').click();
+    await phone.fill({ Day: '9' });
+    await phone.tap('Turn on');
     await phone.type(/Uncle/);
     await phone.submit();
     await phone.tap('Pay anyway');
     await phone.approve(/This payment looks unusual/);
   });
-  assert.equal((await api(card)).autopay.amount.amount, 5000);
+  assert.equal((await api(card)).autopay.day, 9);
 });
 
 test('Wallet risk: an accepted offer can be reported', async () => {
