@@ -95,7 +95,7 @@ pub use customers::{
 };
 pub use derive::{
     clearing_id, correction_ids, customer_of, derived_account, derived_charge, derived_envelope,
-    derived_hold, derived_offer, derived_owner, derived_repayment, endpoint_of, late_id,
+    derived_hold, derived_offer, derived_owner, derived_repayment, endpoint_of, is_doubt, late_id,
     owner_slot, settlement_id, unasked_id,
 };
 pub(crate) use directory::direct;

@@ -8,8 +8,8 @@ use ledger::{AccountId, AccountKind, Currency, Order, TenantId, Time};
 use runtime::Instant;
 use tonic::{Code, Status};
 use wire::convert::{
-    Refusal, RepaymentId, account_name, clearing_id, invalid, page_size, read_time, repayment_id,
-    suspense_case,
+    Refusal, RepaymentId, account_name, clearing_id, invalid, is_doubt, page_size, read_time,
+    repayment_id, suspense_case,
 };
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
@@ -113,7 +113,7 @@ impl Api {
                 };
                 if line.side() != side {
                     clearings.insert(id.order());
-                } else if !clearings.remove(&clearing_id(id.order())) {
+                } else if !clearings.remove(&clearing_id(id.order())) && !is_doubt(id.order()) {
                     oldest.take(id, line);
                 }
             }

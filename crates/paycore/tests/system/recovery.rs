@@ -143,7 +143,7 @@ fn lost_payments_replay_under_every_key_and_the_old_cluster_is_fenced() {
     assert_eq!(new.json(RECOVER), json!({"banks": [], "waiting": []}));
     assert_eq!(Vec::from_iter(lost.iter().map(|words| paid(&new, words))), names);
     assert_eq!((balance(&new, "acc_lin"), site.payments()), (json!(8_000), 6));
-    assert!(new.json("audit log --tenant 7").to_string().contains(&names[0]));
+    assert!(new.json("audit log").to_string().contains("opened its cards after booking"));
 
     for key in keys("invoice-2") {
         paid(&new, &top_up("acc_lin", "10.00", &key));
@@ -172,7 +172,10 @@ fn a_shortfall_names_its_wallet_and_is_collected_once() {
         (&json!(3_000), &json!(7)),
         "{report}"
     );
-    assert_eq!(new.json("repayment suspense")["suspense"][0]["account"], case["account"]);
+    assert_eq!(
+        new.json("repayment suspense --tenant 7")["suspense"][0]["account"],
+        case["account"]
+    );
     new.json(gift);
     let collect = format!(
         "repayment clear sim {lost} {} --collect --tenant 7",
@@ -210,7 +213,7 @@ fn neither_a_drill_nor_another_name_takes_over_the_cards() {
     site.open("acc_lin", VISA);
     site.back_up();
     let drill = site.restore("--drill");
-    let topology = std::fs::read_to_string(site.old.home.path().join("cluster.toml")).unwrap();
+    let topology = std::fs::read_to_string(site.old.topology()).unwrap();
     let renamed = topology.replacen("name = \"", "name = \"other-", 1);
     std::fs::write(site.old.home.path().join("renamed.toml"), renamed).unwrap();
     let restore = "cluster restore backup --topology renamed.toml --node 1 --data new";

@@ -114,7 +114,16 @@ pub(super) fn doubt_id(repayment: OrderId, side: Bank) -> OrderId {
     let scope =
         [&repayment.to_u128().to_be_bytes()[..], &[u8::from(side == Bank::Payers)]].concat();
     let hash = hash(b"paycore/dout", TenantId(0), &scope);
-    OrderId::new(AccountKind::Repayment, hash, repayment.slot())
+    OrderId::new(AccountKind::Repayment, DOUBT_MARK << 80 | hash >> 48, repayment.slot())
+}
+
+/// The first 48 bits of such an order's id.
+const DOUBT_MARK: u128 = 0xd0b7_d0b7_d0b7;
+
+/// Whether an order refuses repeats of a lost payment. It books no case, although its money passes through suspense.
+#[must_use]
+pub const fn is_doubt(order: OrderId) -> bool {
+    order.to_u128() >> 80 == DOUBT_MARK
 }
 
 /// The one order that settles a side of a bank's day in a currency. All are in slot 0, so each
