@@ -164,7 +164,8 @@ export interface RiskRule { rule: string; is_shadow: boolean }
 export interface RiskRules { text: string; is_default: boolean; mode: 'flag' | 'enforce'; rules: RiskRule[] }
 export interface RiskCount extends RiskRule { date: string; matched: number; stopped: number }
 export interface RiskFinding {
-  create_time: string; account: string; subject: string; payee?: string; amount: Money; verdict: string; is_stopped: boolean; points: number; rules: RiskRule[];
+  create_time: string; account: string; subject: string; payee?: string; amount: Money; verdict: string; shadow_verdict: string; is_stopped: boolean;
+  points: number; rules: RiskRule[];
 }
 export interface FraudReport {
   transfer: string; state: 'requested' | 'reported'; payer_account: string; payee_account: string; amount: Money; create_time: string; expire_time: string;

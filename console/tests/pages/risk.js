@@ -29,6 +29,7 @@ test('Risk: findings with their rules, a chart for each rule, and reports', asyn
     const [findings, requests, reports] = ['Flagged payments', 'Customers’ requests', 'Reports of fraud'].map((name) => user.panel(name));
     const chart = (name) => page.getByRole('group', { name, exact: true });
     await user.sees('large, busy (shadow)', findings);
+    await user.sees('With shadow rules: Hold', findings);
     await user.act(user.button('Report', findings));
     await user.sees('¥250.00', reports);
     assert.deepEqual(await states(), ['reported 25000', 'requested 200']);

@@ -20,7 +20,7 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Says whose export this is. `objects` also tells a folder from an empty mount point by it.
 const MARK: &str = "store";
-const PROGRESS: &str = "_progress";
+pub(crate) const PROGRESS: &str = "_progress";
 
 /// A file of one shard. They sort by date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -12,9 +12,10 @@ use parquet::record::Field;
 use parquet::schema::types::Type;
 use prost::bytes::Bytes;
 
-use crate::destination::PATIENCE;
-use crate::tables::TRANSFERS;
-use crate::{Error, Format};
+use crate::destination::{PATIENCE, PROGRESS};
+use crate::progress::Progress;
+use crate::tables::{self, TRANSFERS};
+use crate::{Error, Format, format};
 
 const COLUMNS: [&str; 7] =
     ["posting_id", "transfer_id", "kind", "payer", "payee", "currency", "amount_minor"];
@@ -44,7 +45,7 @@ pub struct Transfers {
 
 impl Transfers {
     /// # Errors
-    /// If the location cannot be listed, or has no such table.
+    /// If the location cannot be listed, has no such table, or has lost files.
     pub fn open(location: &Location) -> Result<Self, Error> {
         let objects = Objects::open(location, PATIENCE)?;
         let mut days = BTreeMap::<_, Vec<_>>::new();
@@ -58,7 +59,38 @@ impl Transfers {
                 "{location} has no files in transfers/; give the location that `paycore export` has written"
             )));
         }
-        Ok(Self { objects, days })
+        let transfers = Self { objects, days };
+        transfers.check_sizes()?;
+        Ok(transfers)
+    }
+
+    /// A part without legs has no file, so only the sizes in the saved progress show that one is missing.
+    fn check_sizes(&self) -> Result<(), Error> {
+        let mut found = BTreeMap::<_, u64>::new();
+        for table in tables::NAMES {
+            for (name, bytes) in self.objects.list(table, "")? {
+                // Such as `day=2026-12-31/0003`.
+                let part = name.split_once('/').and_then(|(_, it)| it.rsplit_once('-'));
+                let sum = found.entry(part.unwrap_or_default().0.to_owned()).or_default();
+                *sum = sum.saturating_add(bytes);
+            }
+        }
+        for (name, _) in self.objects.list(PROGRESS, "")? {
+            let shard = name.rsplit('/').next().and_then(|it| it.strip_suffix(".json"));
+            let Some(shard) = shard.filter(|it| !it.starts_with('.')) else { continue };
+            let progress: Progress = serde_json::from_slice(&self.read(&name)?)
+                .map_err(|why| self.damaged(&name, why))?;
+            for day in progress.days {
+                let files = format!("day={}/{shard}", format::date(day.date));
+                if found.get(&files).is_none_or(|bytes| *bytes < day.bytes) {
+                    return Err(Error::Unusable(format!(
+                        "{} has lost some of its files */{files}-*; export again, or delete {PROGRESS} to use what is there",
+                        self.objects.location()
+                    )));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The business days, such as `2026-12-31`, from the earliest.

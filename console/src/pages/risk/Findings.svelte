@@ -41,6 +41,7 @@
       <td>
         <Badge value={finding.verdict} tone={TONES[finding.verdict]} />
         {#if finding.points}<span class="note">{t(`${finding.points} points`, `${finding.points} 分`)}</span>{/if}
+        {#if finding.shadow_verdict !== finding.verdict}<p class="note">{t('With shadow rules: ', '含试运行规则：')}{label(finding.shadow_verdict)}</p>{/if}
       </td>
       <td class="prose">{finding.rules.map(ruleText).join(t(', ', '、'))}</td>
       <td>{#if finding.is_stopped}{t('Stopped', '已拦截')}{:else}<Name name={finding.subject} />{/if}</td>

@@ -166,6 +166,10 @@ fn a_backtest_gives_each_payment_the_points_and_the_verdict_that_the_ledger_gave
         let replayed = rows.map(|row| (row[0].to_owned(), format!("{} {}", row[5], row[6])));
         assert_eq!(replayed.collect::<BTreeMap<_, _>>(), live, "{format}");
     }
+    let day = home.join("csv/transfers/day=2027-01-10");
+    fs::remove_file(day.read_dir().unwrap().next().unwrap().unwrap().path()).unwrap();
+    let (_, _, error) = cluster.run("risk backtest csv");
+    assert!(error.contains("has lost some of its files */day=2027-01-10/"), "{error}");
 }
 
 /// An export of five payments to one shop, an hour apart from 08:00 on. The first and the fourth are frauds.
@@ -251,10 +255,11 @@ fn a_backtest_counts_what_each_rule_stops_and_leaves_out_a_rule_that_it_cannot_r
     // The first payer is no wallet, and the report of its payment counts all the same.
     files.write("wallets.csv", &format!("account\n{}\n{}\n", account(2), account(3)));
     let period = "--since 2027-01-10T10:00:00+08:00 --until 2027-01-10T12:00:00+08:00";
-    for (more, payments) in [("--wallets wallets.csv", [1, 3]), (period, [1, 1])] {
+    for (more, payments) in [("--wallets wallets.csv", [1, 3, 1]), (period, [1, 1, 0])] {
         let out = files.backtest(&format!("{flags} {more} -o json")).unwrap();
         let summary: Value = serde_json::from_str(&out).unwrap();
         assert_eq!(summary["payments"], json!({"frauds": payments[0], "honest": payments[1]}));
+        assert_eq!(summary["unscored_frauds"], payments[2]);
         assert_eq!(summary["all_rules"]["stopped"], json!({"frauds": 1, "honest": 1}));
     }
 }

@@ -76,6 +76,7 @@ pub(super) struct Replay {
     listed: FraudReports,
     /// The wallets that have used what an export shows only in part: a card, credit, a hold or a service order.
     approximate: BTreeSet<AccountId>,
+    pub(super) unscored_frauds: u64,
 }
 
 impl Replay {
@@ -85,7 +86,16 @@ impl Replay {
         wallets: Option<BTreeSet<AccountId>>,
     ) -> Self {
         let (profiles, coming, listed, approximate) = Default::default();
-        Self { receivers, reports, wallets, profiles, coming, listed, approximate }
+        Self {
+            receivers,
+            reports,
+            wallets,
+            profiles,
+            coming,
+            listed,
+            approximate,
+            unscored_frauds: 0,
+        }
     }
 
     /// Takes the legs in the order of time. `None` for one that is not scored.
@@ -100,25 +110,11 @@ impl Replay {
         }
         let receiver = self.receivers.of(leg);
         let is_fraud = self.schedule_report(leg, receiver)?;
-        if self.is_wallet(leg.payee) && matches!(leg.kind.as_str(), "repayment" | "credit") {
-            self.approximate.insert(leg.payee);
-        }
-        if !self.is_wallet(leg.payer) {
+        if !self.is_scored(leg) {
+            self.unscored_frauds = self.unscored_frauds.saturating_add(is_fraud.into());
             return Ok(None);
         }
         let profile = self.profiles.entry(leg.payer).or_default();
-        match leg.kind.as_str() {
-            kind @ ("repayment" | "service_order" | "credit") => {
-                // The ledger does not count the repayment of a credit line.
-                if kind != "credit" {
-                    profile.observe_hold(minor, at);
-                }
-                self.approximate.insert(leg.payer);
-                return Ok(None);
-            }
-            "post" => self.approximate.extend([leg.payer]),
-            _ => {}
-        }
         let is_return = matches!(leg.kind.as_str(), "reversal" | "refund");
         let payment = Payment {
             at,
@@ -147,6 +143,28 @@ impl Replay {
             receiver,
             is_payee_hidden: receiver.is_none() && !is_return && !is_account(leg.payee),
         }))
+    }
+
+    /// Notes what a leg does to its wallet's record, if that is less than the ledger did.
+    fn is_scored(&mut self, leg: &Leg) -> bool {
+        let kind = leg.kind.as_str();
+        if self.is_wallet(leg.payee) && matches!(kind, "repayment" | "credit") {
+            self.approximate.insert(leg.payee);
+        }
+        if !self.is_wallet(leg.payer) {
+            return false;
+        }
+        let profile = self.profiles.entry(leg.payer).or_default();
+        match kind {
+            "repayment" | "service_order" => {
+                profile.observe_hold(leg.amount.minor(), leg.posting.at)
+            }
+            // The ledger does not count the repayment of a credit line.
+            "credit" | "post" => {}
+            _ => return true,
+        }
+        self.approximate.insert(leg.payer);
+        kind == "post"
     }
 
     fn is_wallet(&self, id: AccountId) -> bool {

@@ -84,6 +84,8 @@ pub(super) struct Summary {
     with_shadow_rules: Outcomes,
     lacked_features: Vec<&'static str>,
     hidden_payees: u64,
+    /// In the whole export.
+    unscored_frauds: u64,
     approximate_wallets: usize,
     unmatched_report_rows: Vec<u64>,
     #[serde(skip)]
@@ -143,7 +145,14 @@ impl Tally {
     pub(super) fn summary(self, replay: &Replay, has_wallets: bool) -> Summary {
         let (unmatched_report_rows, approximate_wallets) =
             (replay.unmatched_reports(), replay.approximate_wallets());
-        Summary { unmatched_report_rows, approximate_wallets, has_wallets, ..self.summary }
+        let unscored_frauds = replay.unscored_frauds;
+        Summary {
+            unmatched_report_rows,
+            approximate_wallets,
+            unscored_frauds,
+            has_wallets,
+            ..self.summary
+        }
     }
 }
 
@@ -181,6 +190,9 @@ impl Summary {
             let lacks = lacks.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
             notes.push(format!("Not tested: {rule}, which needs {lacks}."));
         }
+        if self.rules.iter().any(|it| it.outcomes.is_none()) {
+            notes.push("Every figure leaves out those rules' verdicts and points.".to_owned());
+        }
         if self.rules.iter().any(|it| it.lacks.contains(Feature::Hour.name())) {
             notes.push("For hour, give the cluster's --day-offset.".to_owned());
         }
@@ -194,6 +206,12 @@ impl Summary {
             let count = self.unmatched_report_rows.len();
             notes.push(format!(
                 "Reports of transfers that are not in the export: {count}, the first in row {first}."
+            ));
+        }
+        if self.unscored_frauds > 0 {
+            notes.push(format!(
+                "Reported payments that are not scored, or are no wallet's: {}. Their reports still count against the payee.",
+                self.unscored_frauds
             ));
         }
         if self.approximate_wallets > 0 {
