@@ -115,7 +115,11 @@ impl Lister<'_> {
                 entry.references().next().unwrap_or_default(),
                 entry.party,
                 entry.party_account,
-                entry.text
+                if entry.text.is_empty() {
+                    entry.other_references.join(" ")
+                } else {
+                    entry.text.clone()
+                }
             ))
         });
         let detail = match about.filter(|it| !it.is_empty()) {

@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use super::batches;
 use super::chain::{Chain, Place};
-use super::repeats::Repeats;
+use super::repeats::{Found, Repeats};
 use crate::day::{Day, Days};
 use crate::register::{Known, Looks, Mark, Movement, Origin, Record, Step, Stretch};
 use crate::statement::{Entry, Format, Statement};
@@ -64,22 +64,8 @@ pub(super) fn identify<'a>(
     let Some((stretch, lines)) = read(statement) else { return };
     let mut chain = Chain::around(known, &stretch);
     let (mut fates, counted) = Pairing::new(known, &mut chain, &stretch, &lines).fates();
-    let same = fates.iter().filter_map(|it| if let Fate::Same(id) = it { Some(id) } else { None });
-    let found: HashSet<_> = same.chain(&counted).cloned().collect();
     if fates.iter().any(|it| matches!(it, Fate::New { .. })) {
-        let has_references = lines.iter().all(|it| it.looks.bank_reference.is_some());
-        let repeats = Repeats::new(known, &mut chain, &stretch, &found, has_references);
-        for (at, (line, fate)) in lines.iter().zip(&mut fates).enumerate() {
-            let Fate::New { rivals } = fate else { continue };
-            let parts =
-                line.entry.parts.iter().map(|it| (it.amount, Looks::of(it, statement.format)));
-            let mut all = [(line.entry.amount, line.looks)]
-                .into_iter()
-                .chain(parts)
-                .filter(|_| rivals.is_empty());
-            let rival = all.find_map(|(amount, looks)| repeats.of(at, amount, line.days, &looks));
-            rivals.extend(rival);
-        }
+        find_repeats(known, &mut chain, &stretch, &lines, &mut fates, &counted);
     }
     descriptions.counted.extend(counted);
     if !known.stretches.contains_key(&stretch.id) {
@@ -89,13 +75,18 @@ pub(super) fn identify<'a>(
     for (step, (Line { entry, date, days, looks }, fate)) in
         lines.into_iter().zip(fates).enumerate()
     {
-        let twin = (entry.amount, looks.bank_reference.or(looks.print));
+        // Only two balances show that a file's equal entries are two, and not even they if the bank's reference is equal too.
+        let twin = match looks.bank_reference {
+            Some(_) if statement.has_opening => looks.print,
+            None if statement.has_opening => None,
+            own => own.or(looks.print),
+        };
+        let twin = twin.map(|it| (entry.amount, it));
         let id = match fate {
             Fate::Same(id) => id,
             Fate::Counted => continue,
             Fate::New { mut rivals } => {
-                // Without both balances, nothing shows that a file's equal entries are two.
-                rivals.extend(firsts.get(&twin).filter(|_| !statement.has_opening).cloned());
+                rivals.extend(twin.and_then(|it| firsts.get(&it)).cloned());
                 let id = known.next_id(date, &mut serials);
                 let origin = Origin::Statement { stretch: stretch.id, step, rivals };
                 let amount = entry.amount;
@@ -110,9 +101,58 @@ pub(super) fn identify<'a>(
                 id
             }
         };
-        firsts.entry(twin).or_insert_with(|| id.clone());
+        if let Some(twin) = twin {
+            firsts.entry(twin).or_insert_with(|| id.clone());
+        }
         let description = Description { file, format: statement.format, entry };
         batches::describe(known, &id, description, descriptions);
+    }
+}
+
+/// Gives a rival to each new entry that may repeat a payment of another day.
+fn find_repeats(
+    known: &Known,
+    chain: &mut Chain<'_>,
+    stretch: &Stretch,
+    lines: &[Line<'_>],
+    fates: &mut [Fate],
+    counted: &[String],
+) {
+    let payments = |line: &Line<'_>| {
+        let parts = line.entry.parts.iter().map(|it| {
+            let looks = Looks::of(it, stretch.format);
+            (
+                it.amount,
+                Looks {
+                    bank_reference: looks.bank_reference.or(line.looks.bank_reference),
+                    ..looks
+                },
+            )
+        });
+        Vec::from_iter([(line.entry.amount, line.looks)].into_iter().chain(parts))
+    };
+    let mut found = Found { movements: counted.iter().cloned().collect(), ..Found::default() };
+    for (line, fate) in lines.iter().zip(&*fates) {
+        match fate {
+            Fate::New { .. } => continue,
+            Fate::Same(id) => found.movements.extend([id.clone()]),
+            Fate::Counted => {}
+        }
+        for (amount, looks) in payments(line) {
+            let marks = looks.bank_reference.into_iter().chain(looks.reference);
+            found.references.extend(marks.map(|it| (amount, it)));
+        }
+    }
+    let has_references = lines.iter().all(|it| it.looks.bank_reference.is_some());
+    let repeats = Repeats::new(known, chain, stretch, &found, has_references);
+    for (at, (line, fate)) in lines.iter().zip(fates).enumerate() {
+        if let Fate::New { rivals } = fate
+            && rivals.is_empty()
+        {
+            let mut all = payments(line).into_iter();
+            rivals
+                .extend(all.find_map(|(amount, looks)| repeats.of(at, amount, line.days, &looks)));
+        }
     }
 }
 
@@ -365,10 +405,12 @@ impl<'a> Pairing<'a> {
 
 fn is_rival(movement: &Movement, place: &Place, line: &Line<'_>) -> bool {
     let amount = line.entry.amount;
-    line.days.meet(movement.days)
-        && match place {
-            // The statement should have had the movement, so the bank's files contradict each other.
-            Place::Inside(_) => amount.signum() == movement.amount.signum(),
-            _ => line.looks.may_overlap(amount, &movement.looks, movement.amount),
+    let is_near = line.days.meet(movement.days);
+    match place {
+        // The statement should have had the movement, so the bank's files contradict each other.
+        Place::Inside(_) => {
+            amount == movement.amount || is_near && amount.signum() == movement.amount.signum()
         }
+        _ => is_near && line.looks.may_overlap(amount, &movement.looks, movement.amount),
+    }
 }

@@ -165,7 +165,7 @@ impl Seen {
     }
 
     fn marks(looks: &Looks) -> impl Iterator<Item = Mark> {
-        [looks.bank_reference, looks.reference.filter(|_| looks.is_exact)].into_iter().flatten()
+        [looks.bank_reference, looks.reference, looks.print].into_iter().flatten()
     }
 
     fn has(&self, amount: i128, looks: &Looks) -> bool {

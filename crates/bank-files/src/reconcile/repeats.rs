@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 use super::chain::Chain;
 use crate::day::Days;
 use crate::register::{Known, Looks, Mark, Movement, Origin, Stretch};
+use crate::statement::Format;
 
 /// A weekend and two holidays.
 const DAYS_APART_MAX: i16 = 4;
@@ -19,41 +20,54 @@ enum Key {
     Sum(i128),
 }
 
+/// What a statement lists that is known.
+#[derive(Default)]
+pub(super) struct Found {
+    pub(super) movements: HashSet<String>,
+    /// The amounts and references of the entries that stand for them.
+    pub(super) references: HashSet<(i128, Mark)>,
+}
+
 /// The payments that the balances do not tell from a statement's entries. Each has its movement, and the first entry that it may be.
 pub(super) struct Repeats<'a>(HashMap<Key, Vec<(&'a Looks, &'a Movement, usize)>>);
 
 impl<'a> Repeats<'a> {
-    /// `found` has the movements that the statement lists anyway. `has_references` says that each entry has the bank's.
+    /// `has_references` says that each entry has the bank's.
     pub(super) fn new(
         known: &'a Known,
         chain: &mut Chain<'_>,
         new: &Stretch,
-        found: &HashSet<String>,
+        found: &Found,
         has_references: bool,
     ) -> Self {
         let mut all = HashMap::<_, Vec<_>>::new();
-        let others = known.movements.values().filter(|it| !found.contains(&it.id));
-        for it in others.filter(|it| !known.is_repeat(&it.id)) {
+        for it in known.movements.values().filter(|it| !known.is_repeat(&it.id)) {
             let Origin::Statement { stretch, .. } = it.origin else { continue };
             let Some(first) = chain.first_repeat(it) else { continue };
-            let old = known.stretches.get(&stretch);
-            // Another format may have other references.
-            let is_comparable = has_references
-                && it.looks.bank_reference.is_some()
-                && old.is_some_and(|it| it.format == new.format);
-            let is_apart = is_comparable || old.is_some_and(|it| it.is_numbered_apart(new));
-            let is_near = it.days.meet(new.days.widened(DAYS_APART_MAX));
+            // Downloads and other formats may have other references.
+            let is_apart = new.format == Format::TradeBill
+                || known.stretches.get(&stretch).is_some_and(|it| it.is_numbered_apart(new));
+            let is_comparable = is_apart && has_references && it.looks.bank_reference.is_some();
+            let (is_near, is_found) =
+                (it.days.meet(new.days.widened(DAYS_APART_MAX)), found.movements.contains(&it.id));
             let parts = Vec::from_iter(known.parts_of(&it.id).map(|it| (it.amount, &it.looks)));
             let is_sum = it.looks.is_batch && parts.is_empty();
             for (amount, looks) in parts.into_iter().chain([(it.amount, &it.looks)]) {
-                let near = [
-                    looks.reference.map(|it| Key::Words(amount, it)),
+                // It may have been taken for another entry of its amount.
+                let is_open =
+                    |mark: &Mark| !is_found || !found.references.contains(&(amount, *mark));
+                let own = looks.bank_reference.or(it.looks.bank_reference).filter(is_open);
+                let vague = [
                     looks.text.filter(|_| !is_comparable).map(|it| Key::Words(amount, it)),
                     (!is_apart).then_some(Key::Amount(amount)),
                     (!is_apart && is_sum).then_some(Key::Sum(amount.signum())),
                 ];
-                let own = looks.bank_reference.map(|it| Key::BankReference(amount, it));
-                for key in near.into_iter().flatten().filter(|_| is_near).chain(own) {
+                let near = vague.into_iter().flatten().filter(|_| !is_found);
+                let near =
+                    near.chain(looks.reference.filter(is_open).map(|it| Key::Words(amount, it)));
+                for key in
+                    near.filter(|_| is_near).chain(own.map(|it| Key::BankReference(amount, it)))
+                {
                     all.entry(key).or_default().push((looks, it, first));
                 }
             }

@@ -18,7 +18,7 @@ fn has(path: &Path, secret: &str) -> bool {
 
 #[test]
 fn a_backup_has_no_text_and_an_erased_wallet_stays_reconciled() {
-    let cluster = Cluster::builder().shards(2).start();
+    let cluster = Cluster::builder().shards(2).password_secret().start();
     cluster.introduced();
     let tenant = Tenant::of(cluster, "0");
     let wires = [entry(3, 40, "Zqxjkvbwref", &format!("{FAR} Wyvernquartz"))];
