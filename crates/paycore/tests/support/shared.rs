@@ -37,6 +37,9 @@ impl Cluster {
         let tenant = NEXT_TENANT.fetch_add(1, Ordering::Relaxed).to_string();
         let mut view = Self::builder().env(&[("PAYCORE__CLIENT__TENANT", &tenant)]).build();
         std::fs::copy(host.topology(), view.topology()).unwrap();
+        let [secret, copy] =
+            [host.topology(), view.topology()].map(|it| it.with_file_name("passwords.secret"));
+        std::fs::copy(secret, copy).unwrap();
         view.addresses.clear();
         view.endpoint.clone_from(&host.endpoint);
         view.http.clone_from(&host.http);

@@ -24,7 +24,7 @@ fn a_batch_that_an_earlier_release_paid_from_another_account_is_not_paid_again()
     payment["metadata"] = json!({ "batch": "march wages" });
     api.post("transfers", payment);
     let submit = |id: &str, account: &str| {
-        let rows = json!([{ "id": id, "account": account, "units_minor": "100" }]);
+        let rows = json!([{ "id": id, "account": account, "units_minor": 100 }]);
         let body = json!({ "payer_account": firm, "batch": "march wages", "amount": cny(100), "rows": rows });
         api.send(&Request::post("payrolls", id, body))
     };

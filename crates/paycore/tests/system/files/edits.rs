@@ -80,10 +80,7 @@ fn a_rejected_row_is_paid_once_under_its_own_identity() {
     let home = Workspace::start();
     home.open_accounts();
     home.identity("{no}");
-    home.write(
-        "map.toml",
-        home.read("map.toml").replace("account =", "existing = true\naccount ="),
-    );
+    home.write("map.toml", home.read("map.toml").replace("existing = false", "existing = true"));
     let retry = format!("{IMPORT} --skip-paid");
     home.rows("1,acc_firm,acc_a,5 2,acc_b,acc_c,7").fails(IMPORT, 3, &["row 3", "INSUFFICIENT"]);
     home.fails(&retry, 3, &["INSUFFICIENT"]);

@@ -189,7 +189,10 @@ fn a_time_that_is_on_another_business_day_is_a_bad_row() {
     home.write("map.toml", &map);
     home.fails(IMPORT, 78, &["`payer.opening`", "past balances"]);
     home.open_accounts();
-    home.write("map.toml", map.replace("\"{from}\"", "'acc_firm'\nexisting = true"));
+    home.write(
+        "map.toml",
+        map.replace("\"{from}\"\nexisting = false", "'acc_firm'\nexisting = true"),
+    );
     home.write("in.csv", "from,to,amount,at\nt,a,5,2024-03-01T16:00:00Z\n");
     home.fails(IMPORT, 2, &["row 2", "another day in the cluster's time zone"]);
     home.write("in.csv", "from,to,amount,at\nt,a,5,2024-03-01T15:59:00Z\n");

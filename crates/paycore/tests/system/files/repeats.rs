@@ -9,7 +9,7 @@ impl Workspace {
 
     fn use_existing_accounts(&self) {
         self.open_accounts();
-        self.edit_map("account =", "existing = true\naccount =");
+        self.edit_map("existing = false", "existing = true");
     }
 
     #[track_caller]
