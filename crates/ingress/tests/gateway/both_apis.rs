@@ -467,26 +467,26 @@ async fn charges(run: &mut Run, lin: &str, wang: &str) {
 }
 
 async fn envelopes(run: &mut Run, lin: &str, wang: &str) {
-    let sent = run.ask(Ask::Send(envelope("red", lin, 1_000, 3))).await;
-    run.ask(Ask::Send(envelope("red", lin, 1_000, 3))).await;
-    run.ask(Ask::Send(envelope("red", lin, 1_001, 3))).await;
+    let sent = run.ask(Ask::Send(envelope("red", lin, 1_000, 2))).await;
+    run.ask(Ask::Send(envelope("red", lin, 1_000, 2))).await;
+    run.ask(Ask::Send(envelope("red", lin, 1_001, 2))).await;
     for (seconds, said) in [(60, "KEY_REUSED"), (86_401, "INVALID_FIELD")] {
         let ttl = Some(prost_types::Duration { seconds, nanos: 0 });
-        let asked = v1::CreateEnvelopeRequest { ttl, ..envelope("red", lin, 1_000, 3) };
+        let asked = v1::CreateEnvelopeRequest { ttl, ..envelope("red", lin, 1_000, 2) };
         assert_eq!(run.ask(Ask::Send(asked)).await["refused"], said);
     }
     let name = sent["posted"]["resource"].as_str().unwrap().to_owned();
     let show = |stale_ok| Ask::Envelope(v1::GetEnvelopeRequest { name: name.clone(), stale_ok });
     let claimed = run.act(claim("claim", &name, wang)).await;
-    assert_eq!(claimed["posted"]["share_minor"], 333);
+    assert_eq!(claimed["posted"]["share_minor"], 500);
     run.act(claim("claim", &name, wang)).await;
     run.act(claim("claim", &name, lin)).await;
     let again = run.act(claim("claim again", &name, wang)).await;
-    assert_eq!(again["posted"]["share_minor"], 333);
+    assert_eq!(again["posted"]["share_minor"], 500);
     run.look_up(&name, v1::Operation::ClaimEnvelope, "claim").await;
     run.ask(show(false)).await;
+    assert_eq!(run.act(claim("nobody's", &name, NOBODY)).await["refused"], "ACCOUNT_NOT_FOUND");
     run.act(claim("the sender's", &name, lin)).await;
-    run.act(claim("the last", &name, NOBODY)).await;
     let empty = run.act(claim("too late", &name, "acc_01900000000070008000000000000abd")).await;
     assert_eq!(empty["refused"], "ENVELOPE_EMPTY");
     let shown = run.ask(show(true)).await;
