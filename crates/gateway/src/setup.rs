@@ -11,6 +11,7 @@ use std::sync::Arc;
 use access::{Callbacks, Keyring, PasskeyOrigins, TokenLimits};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use ledger::Directory;
 use tokio::sync::watch;
 use wire::card_banks::CardBanks;
 use wire::convert::{Banks, ChargeTariff};
@@ -107,6 +108,30 @@ enum Role {
     Further,
 }
 
+impl Role {
+    /// Starts the tasks that depend on it. `meta` is the meta group's shard number, if the gateway checks keys.
+    fn start(
+        self,
+        follower: &Arc<Follower>,
+        directory: &Cached<Arc<Directory>>,
+        meta: Option<u16>,
+        spawn: &mut dyn FnMut(BoxFuture<'static, ()>),
+    ) {
+        if !matches!(self, Self::Further) {
+            spawn(Arc::clone(follower).run().boxed());
+            if let Some(meta) = meta {
+                spawn(Arc::clone(follower).follow_revocations(meta).boxed());
+            }
+        }
+        if !matches!(self, Self::Only) {
+            spawn(Arc::clone(follower).follow_others(directory.clone()).boxed());
+        }
+        if let Self::First { whole, parts } = self {
+            spawn(combine(whole, parts).boxed());
+        }
+    }
+}
+
 impl Setup {
     /// Prepares services for a configuration that has been validated.
     #[must_use]
@@ -180,6 +205,7 @@ impl Setup {
         let directory = shared.directory.subscribe();
         let (links, meta) =
             link::begin(shards, dial, &directory, limits.frames_in_flight, &budget, &meter, spawn);
+        let first_worker = (!matches!(role, Role::Further)).then(|| directory.clone());
         let directory = Cached::new(directory);
         let router = Router::new(shards, links.clone(), meta, budget, shared.ended);
         let router = router.following(directory.clone()).sharing(shared.payees);
@@ -197,18 +223,7 @@ impl Setup {
         let reads = Arc::new(reads);
         let follower =
             Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(dial), shared.directory));
-        if !matches!(role, Role::Further) {
-            spawn(Arc::clone(&follower).run().boxed());
-            if keys.is_some() {
-                spawn(Arc::clone(&follower).follow_revocations(shards.meta()).boxed());
-            }
-        }
-        if !matches!(role, Role::Only) {
-            spawn(Arc::clone(&follower).follow_others(directory.clone()).boxed());
-        }
-        if let Role::First { whole, parts } = role {
-            spawn(combine(whole, parts).boxed());
-        }
+        role.start(&follower, &directory, keys.as_ref().map(|_| shards.meta()), spawn);
 
         let draining = watch::Sender::new(false);
         let (is_read, is_unsure) = (follower.is_read(), follower.is_unsure());
@@ -220,7 +235,7 @@ impl Setup {
             router: Arc::clone(&router),
         });
         let writer = Arc::new(Writer::new(Arc::clone(&router), Arc::clone(&reads), risk));
-        Arc::new_cyclic(|this| Api {
+        let api = Arc::new_cyclic(|this| Api {
             access: Access::new(keys, directory, &follower),
             router,
             reads,
@@ -244,7 +259,11 @@ impl Setup {
             reporter: shared.reporter,
             this: this.clone(),
             waiting_steps: crate::services::second_steps::room(),
-        })
+        });
+        if let Some(directory) = first_worker {
+            spawn(Arc::clone(&api).complete_earlier_erasures(directory).boxed());
+        }
+        api
     }
 }
 

@@ -41,7 +41,7 @@ enum Command {
     #[command(after_help = "Example:\n  paycore event secret acc_shop")]
     Secret(webhook::Read),
     /// Same as `paycore webhook rotate`
-    #[command(after_help = "Example:\n  paycore event rotate acc_shop")]
+    #[command(after_help = "Example:\n  paycore event rotate acc_shop --keep-old-keys")]
     Rotate(webhook::Rotate),
     /// Same as `paycore webhook replay`
     #[command(

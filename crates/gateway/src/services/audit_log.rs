@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use books::{Export, Hash, ReadError, Source};
 use ledger::lists::Window;
-use ledger::{Child, ChildScan};
+use ledger::{AuditAction, Child, ChildScan};
 use products::BusinessDate;
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
 use wire::convert::{Intent, Refusal, invalid, named_account};
-use wire::lists::{Pager, text_filter};
+use wire::lists::{Page, Pager, text_filter};
 use wire::proto::cluster::read_request::Question;
 use wire::proto::v1;
 use wire::proto::v1::audit_log_server::AuditLog;
@@ -68,6 +68,23 @@ impl Api {
     ) -> Result<(), Status> {
         self.writer.write_once(Intent::from(request), deadline).await?;
         Ok(())
+    }
+
+    /// A page of the records of all tenants' erasures.
+    pub(super) async fn erasures(
+        &self,
+        query: v1::ListQuery,
+        deadline: Instant,
+    ) -> Result<Page<v1::AuditRecord>, Status> {
+        let fetch = |shard, window: Window| async move {
+            let group = Group { reads: &self.reads, shard, deadline, decrypts: false };
+            let found = books::audit_records(&group, &[AuditAction::Erasure], window).await;
+            Ok(found
+                .map_err(failed)?
+                .filter_map(|place, it| Some(audit_log::record(shard, place, it))))
+        };
+        let pager = Pager::new(Some(&query), self.all_groups(), &"erasures").map_err(refused)?;
+        pager.read(fetch).await
     }
 
     fn auditor<T>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {

@@ -52,7 +52,7 @@ impl Api {
         let posted =
             respond(self.write_with_consent(&grant, intent, account, password, caller).await)?;
         if matches!(call.action, Action::Erase(_)) {
-            Box::pin(self.hide_older_copies(&grant, account, deadline)).await?;
+            Box::pin(self.hide_older_copies(tenant, account, deadline)).await?;
         }
         Ok(posted)
     }

@@ -191,7 +191,7 @@ fn payroll_and_import_lines_carry_a_batch_that_no_retry_depends_on() {
 }
 
 #[test]
-fn the_payees_webhook_has_them() {
+fn the_payees_webhook_has_the_memo_and_not_the_tenants_metadata() {
     let (cluster, receiver) = (start(), Receiver::start(|_, _| 200));
     cluster.json(&format!("webhook set {PAYEE} {}", receiver.url));
     cluster.json(&format!(
@@ -202,5 +202,5 @@ fn the_payees_webhook_has_them() {
     let bank = Bank::open(&cluster.endpoint);
     let secret =
         bank.runtime.block_on(bank.client.endpoint_secret(PAYEE.parse().unwrap())).unwrap();
-    assert_eq!(annotation(&message.data(&secret.sealing[0])), json!(["hi", {"k": "v"}]));
+    assert_eq!(annotation(&message.data(&secret.sealing[0])), json!(["hi", null]));
 }

@@ -54,7 +54,7 @@ fn an_erasure_hides_the_text_of_level_3() {
 }
 
 #[test]
-fn an_erasure_hides_the_copies_of_level_5_on_other_shards() {
+fn the_raise_completes_an_erasure_of_level_5_on_other_shards() {
     let mut fixture = Fixture::unpack(Release::V0_5);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let deployment = fixture.start(Source::DataDirectory);
@@ -79,12 +79,12 @@ fn an_erasure_hides_the_copies_of_level_5_on_other_shards() {
         api.post(&format!("{charge}:pay"), json!({ "payer_account": me, "amount": cny(1) }));
     }
 
-    deployment.raise_to_newest_level();
     let paths =
         [format!("{payer}/postings"), format!("{other}/postings"), format!("{mall}/events")];
     let has_mark = |path: &&String| api.get(path).to_string().contains(MARK);
-    assert_eq!(paths.iter().find(|path| !has_mark(path)), None);
     api.post(&format!("{me}:close"), json!({}));
     api.post(&format!("{me}/closure:erase"), json!({}));
+    assert_eq!(paths.iter().find(|path| !has_mark(path)), None);
+    deployment.raise_to_newest_level();
     eventually("every shard hides the text", || paths.iter().find(has_mark).map_or(Ok(()), Err));
 }
