@@ -13,6 +13,7 @@ use crate::protocol::message::two_phase::TransactionMessage;
 use crate::protocol::outcome::{Decided, Outcome, Revocation};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::rejection::cause::Refusal;
+use crate::protocol::risk::ReportedPayee;
 
 /// Empty between entries, and therefore in neither the digest nor an image.
 #[derive(Debug, Default)]
@@ -46,7 +47,7 @@ pub(crate) struct EntryOutput {
     /// While a command runs: its request's idempotency key.
     pub(crate) key: Option<Key>,
     /// While a request is executed: its [`crate::Attachments::reported_payees`].
-    pub(crate) reported_payees: Option<Vec<(OrderId, AccountId)>>,
+    pub(crate) reported_payees: Option<Vec<ReportedPayee>>,
     /// While a request creates a bank payment: its key and outcome.
     pub(crate) receipt: Option<Box<KeyReceipt>>,
     /// Whether the meta group is owed an acknowledgement.

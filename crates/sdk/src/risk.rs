@@ -40,8 +40,10 @@ pub struct FindingFilter {
     pub account: Option<AccountId>,
     /// Only payments that a rule of this name has matched.
     pub rule: Option<String>,
-    /// Only payments with this verdict.
+    /// Only payments with this verdict, whether it was applied or not.
     pub verdict: Option<RiskVerdict>,
+    /// Only the payments that were stopped, or only those that have paid.
+    pub is_stopped: Option<bool>,
 }
 
 /// Selects reports of fraud. The default selects all.
@@ -97,6 +99,7 @@ impl Client {
             account: filter.account.map(account_name),
             rule: filter.rule.clone(),
             verdict: filter.verdict.unwrap_or_default().into(),
+            is_stopped: filter.is_stopped,
         };
         let page = self.read(request).await?;
         Ok(ListPage::new(page.findings, page.next_page_token))
@@ -124,6 +127,7 @@ impl Client {
             if is_same {
                 sum.matched = sum.matched.saturating_add(next.matched);
                 sum.stopped = sum.stopped.saturating_add(next.stopped);
+                sum.would_stop = sum.would_stop.saturating_add(next.would_stop);
             }
             is_same
         });

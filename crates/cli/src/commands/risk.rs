@@ -82,7 +82,7 @@ enum Mode {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore risk report tr_0-1042-3")]
 struct Report {
-    /// Transfer id
+    /// Transfer id. For a card payment, take it from the wallet's statement
     #[arg(value_parser = read_transfer)]
     transfer: TransferId,
     /// Alias or id of the payer, if the transfer has several
@@ -184,6 +184,10 @@ impl Report {
                 Some(wallet) => client.request_fraud_report(wallet, transfer, payee, &key).await,
                 None => client.report_fraud(ReportedPayment { transfer, payer, payee }, &key).await,
             }
+        })
+        .map_err(|failure| match failure.code() {
+            Some("TRANSFER_NOT_FOUND") => failure.with_hint("report a transfer that one of your accounts has paid; for a card payment, `paycore statement` of the wallet shows it"),
+            Some(_) | None => failure,
         })
     }
 }

@@ -12,11 +12,11 @@ use bytes::Bytes;
 use futures::future::{try_join, try_join_all};
 use ledger::{
     AccountId, AccountKind, Annotated, Annotation, BookedJournal, ChildScan, OrderId, Parent,
-    Rejection, TenantId, TransferId, codec,
+    Rejection, TenantId, Time, TransferId, codec,
 };
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::{self, TransferView};
+use wire::convert::{self, LegView, TransferView};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::v1;
@@ -79,6 +79,20 @@ impl TransferReader<'_> {
     pub(crate) async fn paid_orders(self, id: TransferId) -> Result<Vec<OrderId>, Status> {
         let legs = self.record(id).await?.map(|record| record.journal.legs).unwrap_or_default();
         Ok(legs.iter().filter_map(|leg| OrderId::of_payee(leg.counterparty?)).collect())
+    }
+
+    /// A purchase with credit: its line, its payment and its time. The line may be another tenant's.
+    pub(crate) async fn financed(
+        self,
+        id: TransferId,
+    ) -> Result<Option<(OrderId, LegView, Time)>, Status> {
+        let Some(record) = self.record(id).await? else { return Ok(None) };
+        let Some(leg) = TransferView::financed_leg(&record) else { return Ok(None) };
+        let scans = [ChildScan::newest(Parent::paying_order(id))];
+        let found = self.reads.children(id.shard, &scans, self.deadline).await?.concat();
+        let line = found.first().and_then(|child| codec::get_cold::<OrderId>(&child.value).ok());
+        let line = line.or(TransferView::order_of(&record.journal)).filter(|it| it.is_lender());
+        Ok(line.map(|line| (line, leg, record.journal.at)))
     }
 
     /// A transfer that is no longer in transit, and the order that made it.

@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 
 use ledger::directory::{FraudReport, Reporter};
 use ledger::lists::{Slice, Window};
-use ledger::{AccountId, Directory, Feature, OrderId, Rejection, Sequence, TenantId, Time};
+use ledger::{
+    AccountId, AccountKind, Directory, Feature, OrderId, Rejection, Sequence, TenantId, Time,
+    TransferId,
+};
 use products::BusinessDate;
-use products::risk::Finding;
+use products::risk::{Finding, Verdict};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
 use wire::convert::risk::{self as convert, NewReport};
@@ -51,31 +54,40 @@ impl Api {
     ) -> Result<FraudReport, Status> {
         let wrong =
             |why: &str| refused(Refusal::field("transfer", format!("{} {why}", new.transfer)));
-        let (view, _) = self.reads.transfers(tenant, deadline).arrived(new.transfer).await?;
+        let (legs, paid_at) = self.own_payments(tenant, new.transfer, deadline).await?;
         let mut found: Vec<FraudReport> = Vec::new();
         let mut is_payer = false;
-        for leg in &view.legs {
-            let payer = self.own_payer(tenant, leg, deadline).await?;
-            let Some(payer) = payer.filter(|it| new.payer.is_none_or(|named| named == *it)) else {
+        for (payer, leg) in legs {
+            if new.payer.is_some_and(|named| named != payer) {
                 continue;
-            };
+            }
             is_payer = true;
-            let payee = self.reads.final_payee(tenant, leg.payee, deadline).await?;
-            let payee =
-                payee.filter(|it| *it != payer && new.payee.is_none_or(|named| named == *it));
-            let Some(payee) = payee.filter(|_| leg.state == LegState::Posted) else { continue };
-            let ((amount, currency), paid_at) = (leg.money(), view.journal.at);
-            let report = FraudReport {
-                transfer: new.transfer,
-                payer,
-                payee,
-                amount,
-                currency,
-                paid_at,
-                reported_at: Time(0),
+            let ((paid, currency), transfer) = (leg.money(), new.transfer);
+            let payees = match OrderId::credited_by(leg.payee) {
+                Some(order) => self.reads.payees_of(tenant, order, deadline).await?,
+                None => vec![(leg.payee, paid)],
             };
-            if !found.iter().any(|it| it.is_of_same_payment(&report)) {
-                found.push(report);
+            let is_shared = payees.len() > 1;
+            for (payee, share) in payees {
+                let amount = if is_shared { share } else { paid };
+                let report = FraudReport {
+                    transfer,
+                    payer,
+                    payee,
+                    amount,
+                    currency,
+                    paid_at,
+                    reported_at: Time(0),
+                };
+                let is_meant = payee != payer
+                    && !AccountKind::reserves(payee)
+                    && new.payee.is_none_or(|named| named == payee);
+                if is_meant
+                    && leg.state == LegState::Posted
+                    && !found.iter().any(|it| it.is_of_same_payment(&report))
+                {
+                    found.push(report);
+                }
             }
         }
         match *found {
@@ -84,24 +96,28 @@ impl Api {
             [] if !is_payer => Err(status::rejection(&Rejection::TransferNotFound, false)),
             [] if new.payee.is_some() => Err(wrong("has not paid that payee_account")),
             [] => Err(wrong(
-                "has paid no single account; report a transfer, a purchase, an offer or an envelope for one receiver",
+                "has paid no named account; report a transfer, a purchase, an offer or an envelope for named receivers",
             )),
             _ => Err(wrong("has several payments; name one with payer_account and payee_account")),
         }
     }
 
-    /// The tenant's account that has paid a leg, itself or with its credit line.
-    async fn own_payer(
+    /// The legs of a transfer that the tenant's accounts have paid, themselves or with credit, and the transfer's time.
+    async fn own_payments(
         &self,
         tenant: TenantId,
-        leg: &LegView,
+        id: TransferId,
         deadline: Instant,
-    ) -> Result<Option<AccountId>, Status> {
-        let Some(order) = OrderId::of_payee(leg.payer) else {
-            return Ok(leg.is_paid_by(tenant).then_some(leg.payer));
-        };
-        let order = self.reads.own_order(tenant, order, ReadOptions::fresh(deadline)).await?;
-        Ok(order.as_ref().and_then(products::credit::order::Body::read).map(|line| line.account))
+    ) -> Result<(Vec<(AccountId, LegView)>, Time), Status> {
+        let transfers = self.reads.transfers(tenant, deadline);
+        if let Some((line, leg, at)) = transfers.financed(id).await? {
+            let line = self.reads.own_order(tenant, line, ReadOptions::fresh(deadline)).await?;
+            let line = line.as_ref().and_then(products::credit::order::Body::read);
+            return Ok((Vec::from_iter(line.map(|line| (line.account, leg))), at));
+        }
+        let (view, _) = transfers.arrived(id).await?;
+        let own = view.legs.iter().filter(|leg| leg.is_paid_by(tenant));
+        Ok((own.map(|leg| (leg.payer, *leg)).collect(), view.journal.at))
     }
 
     async fn findings(
@@ -177,14 +193,17 @@ impl Risk for Api {
         let verdict = Some(verdict).filter(|it| *it != v1::RiskVerdict::Unspecified);
         let own = account.map(|it| shards.shard(it.slot()));
         let groups = own.map_or(0..shards.count(), |shard| shard..shard.saturating_add(1));
-        let identity = ("risk findings", tenant, account, rule, asked.verdict);
+        let identity = ("risk findings", tenant, account, rule, asked.verdict, asked.is_stopped);
+        let is_stopped = asked.is_stopped;
         let pager = Pager::new(asked.query.as_ref(), groups, &identity).map_err(refused)?;
-        let is_filtered = account.is_some() || rule.is_some() || verdict.is_some();
+        let is_filtered =
+            account.is_some() || rule.is_some() || verdict.is_some() || is_stopped.is_some();
         let fetch = |shard, window: Window| async move {
             let limit = if is_filtered { FILTERED_FINDINGS } else { window.limit };
             let found = self.findings(tenant, shard, Window { limit, ..window }, deadline).await?;
             Ok(found.filter_map(|place, it| {
                 let is_wanted = account.is_none_or(|account| account == it.payer)
+                    && is_stopped.is_none_or(|is_stopped| is_stopped == it.is_stopped)
                     && rule.is_none_or(|rule| it.rules.iter().any(|(name, _)| name == rule))
                     && verdict.is_none_or(|verdict| verdict == convert::verdict(it.verdict));
                 is_wanted.then(|| convert::finding(place.at, it))
@@ -216,6 +235,7 @@ impl Risk for Api {
                 let add = |sum: &mut v1::RiskCount| {
                     sum.matched = sum.matched.saturating_add(one.matched);
                     sum.stopped = sum.stopped.saturating_add(one.stopped);
+                    sum.would_stop = sum.would_stop.saturating_add(one.would_stop);
                 };
                 sums.entry((one.date.clone(), one.rule.clone(), one.is_shadow))
                     .and_modify(add)
@@ -310,7 +330,7 @@ impl Risk for Api {
 
 fn counts_of(
     at: Time,
-    Finding { rules, is_stopped, .. }: Finding,
+    Finding { rules, is_stopped, shadow_verdict, .. }: Finding,
 ) -> v1::CountRiskFindingsResponse {
     let date = BusinessDate::at(at).to_string();
     let count = |(rule, is_shadow)| v1::RiskCount {
@@ -319,6 +339,7 @@ fn counts_of(
         is_shadow,
         matched: 1,
         stopped: is_stopped.into(),
+        would_stop: (shadow_verdict > Verdict::Flag).into(),
     };
     v1::CountRiskFindingsResponse {
         counts: rules.into_iter().map(count).collect(),

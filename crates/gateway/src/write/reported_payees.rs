@@ -1,10 +1,13 @@
-//! Tells a payer's shard who gets the money of a charge or an offer, if that account has been reported for fraud.
+//! Tells a payer's shard who gets the money of a charge, an offer or a service order, if that account has been reported for fraud.
 //!
 //! The shard sees only the order's id, and the order may be on another shard. So while a tenant has reports, the gateway reads it.
 
 use futures::{StreamExt, stream};
-use ledger::directory::Reporter;
-use ledger::{AccountId, AccountKind, Command, OrderId, TenantId};
+use ledger::codec::get_hot;
+use ledger::directory::{ReportedPayee, Reporter};
+use ledger::{AccountId, AccountKind, Amount, Command, Order, OrderId, TenantId};
+use products::customer::Action;
+use products::customer::wallet::WalletAction;
 use products::envelope::{self, Division};
 use products::{merchant, offer, service_order};
 use runtime::Instant;
@@ -20,34 +23,47 @@ use crate::reads::{ReadOptions, Reads};
 const READS_MAX: usize = 64;
 
 impl Reads {
-    /// The account that gets what is paid to an account or an order, if it is one account.
-    pub(crate) async fn final_payee(
+    /// The named accounts that get the money of one of a tenant's orders, each with its amount.
+    pub(crate) async fn payees_of(
         &self,
         tenant: TenantId,
-        payee: AccountId,
+        id: OrderId,
         deadline: Instant,
-    ) -> Result<Option<AccountId>, Status> {
-        let Some(id) = OrderId::credited_by(payee) else {
-            return Ok((!AccountKind::reserves(payee)).then_some(payee));
-        };
+    ) -> Result<Vec<(AccountId, Amount)>, Status> {
         let order = self.own_order(tenant, id, ReadOptions::fresh(deadline)).await?;
-        Ok(order.and_then(|order| {
-            if id.product() == Some(AccountKind::Charge.into()) {
-                Some(merchant::Body::of(&order).terms.merchant)
-            } else if let Some(order) = service_order::Body::read(&order) {
-                Some(order.terms.merchant)
-            } else if id.product() == Some(AccountKind::Offer.into()) {
-                Some(offer::Body::of(&order).terms.receiver)
-            } else if id.product() == Some(AccountKind::Envelope.into())
-                && let Division::Directed(named) = envelope::Body::of(&order).envelope.division()
-                && let [only] = named.as_slice()
-            {
-                Some(only.receiver)
-            } else {
-                None
-            }
-        }))
+        Ok(order.as_ref().map(payees).unwrap_or_default())
     }
+}
+
+fn payees(order: &Order) -> Vec<(AccountId, Amount)> {
+    let is = |kind: AccountKind| order.id.product() == Some(kind.into());
+    if is(AccountKind::Charge) {
+        let terms = merchant::Body::of(order).terms;
+        vec![(terms.merchant, terms.amount)]
+    } else if is(AccountKind::Offer) {
+        let terms = offer::Body::of(order).terms;
+        vec![(terms.receiver, terms.amount)]
+    } else if let Some(body) = service_order::Body::read(order) {
+        vec![(body.terms.merchant, body.terms.risk_fund)]
+    } else if is(AccountKind::Envelope)
+        && let Division::Directed(named) = envelope::Body::of(order).envelope.division()
+    {
+        named.iter().map(|it| (it.receiver, it.amount)).collect()
+    } else {
+        Vec::new()
+    }
+}
+
+/// The service order to which a request gives a customer's consent.
+fn consented(command: &Command) -> Option<OrderId> {
+    let Command::Act { order, action } = command.bare() else { return None };
+    let action = get_hot(action).ok().filter(|_| order.kind() == Some(AccountKind::Customer))?;
+    let Action::Wallet(WalletAction::Consent(_, request) | WalletAction::SignedConsent(request)) =
+        action
+    else {
+        return None;
+    };
+    Some(request.order_id()).filter(|id| service_order::is_service_order(*id))
 }
 
 fn hides_payee(payee: AccountId) -> Option<OrderId> {
@@ -98,19 +114,22 @@ impl Writer {
     async fn name_payees(&self, request: &mut Result<Intent, Halt>, deadline: Instant) {
         let Ok(intent) = request else { return };
         let (tenant, mut named) = (intent.request.tenant, Vec::new());
-        let orders: Vec<_> =
-            parts(intent).into_iter().flat_map(|it| it.payees).filter_map(hides_payee).collect();
-        for order in orders {
-            match self.reads.final_payee(tenant, order.payee(), deadline).await {
-                Ok(payee) => named.extend(payee.map(|payee| (order, payee))),
+        let paid = parts(intent).into_iter().flat_map(|it| it.payees).filter_map(hides_payee);
+        let ids: Vec<_> = paid.chain(consented(&intent.request.command)).collect();
+        for id in ids {
+            let order = match self.reads.own_order(tenant, id, ReadOptions::fresh(deadline)).await {
+                Ok(order) => order,
                 Err(why) => return *request = Err(Halt::unread(&why)),
-            }
+            };
+            // The consent to an order that is confirmed already is for paying a debt.
+            let is_debt =
+                |it: &Order| service_order::Body::read(it).is_some_and(|it| it.confirmed.is_some());
+            let found = order.iter().filter(|it| !is_debt(it)).flat_map(payees);
+            named.extend(found.map(|(payee, amount)| ReportedPayee { order: id, payee, amount }));
         }
         let directory = self.reads.directory_copy();
-        let reports = directory.fraud_reports(tenant, Reporter::Tenant);
-        named.retain(|(_, payee)| {
-            reports.is_some_and(|it| it.against(*payee, directory.told()).next().is_some())
-        });
+        named
+            .retain(|it: &ReportedPayee| directory.is_reported(tenant, it.payee, directory.told()));
         if !named.is_empty() {
             intent.request.attach(|it| it.reported_payees = Some(named));
         }

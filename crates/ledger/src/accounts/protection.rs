@@ -31,6 +31,7 @@ use crate::orders::step::{Effect, Report, Step};
 use crate::protocol::batch::{Command, Leg, Request, Signed};
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
+use crate::protocol::risk::ReportedPayee;
 use crate::protocol::setting::Setting;
 
 /// The longest expected delay between a debit and its return from another shard.
@@ -223,11 +224,11 @@ impl<'a> Present<'a> {
         self.ledger.output.key
     }
 
-    /// The account that a charge or an offer pays, if the gateway has found reports against it.
+    /// Who gets an order's money, if the gateway has found reports against that account.
     #[must_use]
-    pub fn reported_payee(self, order: OrderId) -> Option<AccountId> {
+    pub fn reported_payee(self, order: OrderId) -> Option<ReportedPayee> {
         let named = self.ledger.output.reported_payees.as_ref()?;
-        named.iter().find(|(it, _)| *it == order).map(|(_, payee)| *payee)
+        named.iter().find(|it| it.order == order).copied()
     }
 
     /// Whether the caller's action may give a customer's consent as at feature level 2. Only an API

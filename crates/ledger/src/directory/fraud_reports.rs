@@ -111,6 +111,13 @@ impl Directory {
         self.reports.get(&(tenant, by))
     }
 
+    /// Whether a tenant has a live report against an account.
+    #[must_use]
+    pub fn is_reported(&self, tenant: TenantId, payee: AccountId, now: Time) -> bool {
+        self.fraud_reports(tenant, Reporter::Tenant)
+            .is_some_and(|it| it.against(payee, now).next().is_some())
+    }
+
     /// Whether any tenant has a report.
     #[inline]
     #[must_use]

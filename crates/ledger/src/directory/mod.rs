@@ -44,7 +44,9 @@ pub use crate::protocol::directory::{
     NAME_BYTES_MAX, Name, NodeRecord, Placement, Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX,
     TenantRecord, is_name,
 };
-pub use crate::protocol::risk::{FraudReport, REPORT_MS, RULE_PARTS_MAX, Reporter, RuleFile};
+pub use crate::protocol::risk::{
+    FraudReport, REPORT_MS, RULE_PARTS_MAX, ReportedPayee, Reporter, RuleFile,
+};
 pub use fraud_reports::{FraudReports, REPORTS_MAX};
 pub use leaked_keys::CUT_OFF_DELAY_MS;
 pub use level::LevelUnknown;

@@ -170,7 +170,7 @@ generate::rejections! {
         NameTaken,
         #[code("RECORD_NOT_FOUND", 28, NOT_FOUND)]
         #[error("no record has this name")]
-        #[action("Check the name. The cluster directory has no such entry.")]
+        #[action("Check the name. The cluster directory has no such key, alias, table or report of fraud.")]
         RecordNotFound,
         #[code("DIRECTORY_FULL", 29, PRECONDITION)]
         #[error("the directory has the maximum number of records")]

@@ -4,7 +4,7 @@ use bincode::{Decode, Encode};
 
 use crate::hash;
 use crate::model::amount::{Amount, Currency};
-use crate::model::id::{AccountId, Time, TransferId};
+use crate::model::id::{AccountId, OrderId, Time, TransferId};
 
 /// The most parts of a rule file. Each must fit into a log record.
 pub const RULE_PARTS_MAX: u8 = 48;
@@ -62,4 +62,12 @@ impl FraudReport {
     pub fn is_of_same_payment(&self, other: &Self) -> bool {
         (self.transfer, self.payer, self.payee) == (other.transfer, other.payer, other.payee)
     }
+}
+
+/// What a gateway has read of an order whose payee is on the tenant's list. The payer's shard sees only the order's id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ReportedPayee {
+    pub order: OrderId,
+    pub payee: AccountId,
+    pub amount: Amount,
 }

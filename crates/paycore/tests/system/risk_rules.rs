@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use serde_json::{Value, json};
 
 use crate::phone::Phone;
-use crate::script::{Request, Script, Step};
+use crate::script::{Request, Script, Step, lines};
 use crate::support::{Cluster, free, until};
 
 const WALLET: &str = r#"
@@ -112,12 +112,13 @@ report $line = $me/credit-lines {"product": "pay-later", "limit": ¥5000, "bill_
 
 seen as $session $me/security /risk_decisions/0/reason "reported_payee"
 seen as $session $me/events -> paycore.risk.challenged.v1
-seen risk/findings?account=$me&verdict=challenge /findings/0/rules/0/rule "reported_payee"
+seen risk/findings?account=$me&verdict=challenge /data/0/rules/0/rule "reported_payee"
 
 last risk/mode:set {"mode": "flag"}
 last $me/authorizations {"password": "834159", "payments": [{"payee": "$shop", "amount": ¥9}, {"payee": "$shop", "amount": ¥8}]}
 last $me:pay {"payee": "$shop", "amount": ¥9}
-last risk/findings /findings/0/is_stopped false
+last risk/findings /data/0/is_stopped false
+last risk/findings?is_stopped=true !> "is_stopped":false
 last risk/mode:set {"mode": "enforce"}
 last !RISK_CHALLENGED $me:pay {"payee": "$shop", "amount": ¥8}
 last fraud-reports:withdraw {"transfer": "$fraud"}
@@ -162,6 +163,38 @@ fn a_reported_payee_is_paid_once_after_the_password_in_every_way() {
     }
     script.run(REPORTS, "seen").unwrap();
     script.run(REPORTS, "last").unwrap();
+}
+
+const SERVICES: &str = r#"
+do $line = $me/credit-lines {"product": "pay-later", "limit": ¥5000, "bill_day": 1, "decision_id": "D-1"}
+do $charge = charges {"merchant_account": "$shop", "amount": ¥7}
+do $me/authorizations {"password": "834159", "payments": [{"payee": "$charge", "amount": ¥7, "credit_line": "$line"}]}
+do $fraud/transfer = $line:pay {"payee": "$charge", "amount": ¥7}
+do $service = services {"merchant_account": "$shop", "code": "s", "mode": "use_first", "threshold": 550, "risk_cap": ¥5000}
+do $service:waive {"to": "live"}
+do $me/score:open {"birth_date": "1990-05-17", "inputs": {"social": 700, "assets": 700}}
+do $order = service-orders {"service": "$service", "out_order_no": "A-1", "risk_fund": ¥50}
+do fraud-reports {"transfer": "$fraud"}
+do fraud-reports?payer_account=$me -> $shop
+
+twice $order:confirm {"customer_account": "$me", "password": "834159"}
+twice $me/$service:authorize {"password": "834159"}
+
+last $order:complete {"items": [{"name": "Ride", "amount_minor": 2000}], "total_minor": 2000}"#;
+
+#[test]
+fn a_reported_purchase_on_credit_protects_the_customers_of_the_merchants_service() {
+    let cluster = cluster(1);
+    let mut script = script(&cluster);
+    script.step(r#"$me/customer:set-identity {"class": 3, "is_name_checked": true, "is_face_checked": true, "birth_date": "1990-05-17"}"#).unwrap();
+    script.run(SERVICES, "do").unwrap();
+    for consent in lines(SERVICES, "twice") {
+        let same = request(&script, consent);
+        let codes = [(); 2].map(|()| code(same.send(&script.http)));
+        assert_eq!(codes, ["RISK_CHALLENGED", "posted"], "{consent}");
+    }
+    script.run(SERVICES, "last").unwrap();
+    script.step("risk/findings ~> \"amount\":2000").unwrap();
 }
 
 #[test]
@@ -212,6 +245,6 @@ fn a_long_file_replaces_the_rules_whole_and_a_mistake_leaves_them() {
     assert_eq!(code(payment.send(&script.http)), "RISK_HELD", "no password releases it");
     publish(&script, "shadow large: deny if amount_minor >= 900").unwrap();
     payment.send(&script.http).unwrap();
-    script.step(r#"risk/findings?rule=large /findings/0/shadow_verdict "deny""#).unwrap();
+    script.step(r#"risk/findings?rule=large /data/0/shadow_verdict "deny""#).unwrap();
     script.step("$me/events !> risk.flagged").unwrap();
 }

@@ -79,8 +79,8 @@ pub(super) enum Limits {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Grounds {
     Request,
-    /// It was given when the order was confirmed.
-    ServiceOrder(Ticket),
+    /// It was given when the order was confirmed. The merchant is named if it has been reported for fraud.
+    ServiceOrder(Ticket, Option<AccountId>),
     Mandate(LinkId),
 }
 
@@ -117,7 +117,7 @@ pub(super) fn pay(
     }
     let is_protected = present.is_protected(body.account);
     let consent = match grounds {
-        Grounds::ServiceOrder(_) => Consent::default(),
+        Grounds::ServiceOrder(..) => Consent::default(),
         Grounds::Mandate(link) => body.use_mandate(link, Payee::of(payee), amount, now)?,
         Grounds::Request => {
             Body::check_currency(customer, present)?;
@@ -137,7 +137,7 @@ pub(super) fn pay(
         limits.iter_mut().for_each(|(_, (_, most))| *most = u64::MAX);
     }
     let mut counted = body.count(BusinessDate::at(now), amount.minor(), &limits, &others)?;
-    if let Grounds::ServiceOrder(ticket) = grounds {
+    if let Grounds::ServiceOrder(ticket, _) = grounds {
         counted.origin = Origin::service_order(ticket);
     }
     let outgoing = outgoing(body, payment, grounds, customer, present);
@@ -170,10 +170,13 @@ fn outgoing(
     present: Present<'_>,
 ) -> Outgoing {
     let Payment { payee, amount, from, .. } = payment;
-    let is_debt = matches!(grounds, Grounds::ServiceOrder(_));
+    let is_debt = matches!(grounds, Grounds::ServiceOrder(..));
     let kind = if is_debt { risk::Kind::Debt } else { risk::Kind::of_paying(payee) };
-    let link = if let Grounds::Mandate(link) = grounds { body.bill_link(link).ok() } else { None };
-    let merchant = link.map(|it| it.biller);
+    let merchant = match grounds {
+        Grounds::Request => None,
+        Grounds::ServiceOrder(_, merchant) => merchant,
+        Grounds::Mandate(link) => body.bill_link(link).ok().map(|it| it.biller),
+    };
     let paid = |source| Outgoing {
         merchant,
         ..Outgoing::new(Payee::of(payee), amount, kind, source, present.transfer())

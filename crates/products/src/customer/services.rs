@@ -5,13 +5,14 @@
 //! the holder's own freeze stops only the first attempt to collect an order: after that, the total is a debt.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Effect, Feature, Order, OrderId, Present, Rejection, Step};
+use ledger::{AccountId, Amount, Effect, Feature, Order, OrderId, Present, Rejection, Step};
 
 use super::action::Action;
 use super::body::Body;
 use super::counters::Counted;
 use super::money;
 use super::payment::{self, Grounds, Limits, Payment, Way};
+use super::wallet::Outgoing;
 use crate::event::EventKind;
 use crate::message::consent::RequestDigest;
 use crate::message::service_order::{
@@ -20,6 +21,7 @@ use crate::message::service_order::{
 use crate::model::ids::authorization_id;
 use crate::model::pause::DebtPause;
 use crate::model::trade_no::is_trade_no;
+use crate::tables::Authorizations;
 
 /// Maximum preferred sources. The other sources follow in the default order.
 pub const PREFERRED_SOURCES_MAX: usize = 8;
@@ -90,11 +92,29 @@ pub(super) fn ask(
             if merchant == customer {
                 return Err(Rejection::SameAccount);
             }
+            let (Present { directory, now, .. }, day_max) =
+                (present, bounds.and_then(|it| it.day_max));
+            let mut flag = Vec::new();
+            if directory.is_reported(record.tenant, merchant, now) {
+                let most =
+                    Authorizations::at(directory, record.currency, now).standing_payment_max_minor;
+                let amount = day_max.map_or_else(|| Amount::from_minor(most.max(1)), Ok)?;
+                let outgoing = Outgoing::of_service(service, merchant, amount, present);
+                flag = match body.screen_consent(
+                    outgoing,
+                    present.signed_by(customer),
+                    record,
+                    present,
+                ) {
+                    Ok(flag) => flag,
+                    Err(stopped) => return Ok(stopped.into_step(record, record)),
+                };
+            }
             let parties = Parties { customer, service, merchant };
             let request = present.transfer();
             let grant = ToAuthorization::Grant(Grant { parties, code, request, bounds });
             let id = authorization_id(record.tenant, customer, service);
-            Ok(body.step().with(grant.to(id)).with(Effect::AnswerLater))
+            Ok(body.step().with(grant.to(id)).with(Effect::AnswerLater).with_all(flag))
         }
         ServiceAction::Prefer(sources) => {
             let is_repeated = |source| sources.iter().filter(|other| *other == source).count() > 1;
@@ -144,6 +164,7 @@ pub(super) fn receive(
             Ok(unchanged.with(Reply::Sources(sources).to(from)))
         }
         ToCustomer::Pay { amount, card, number }
+        | ToCustomer::PayReported { amount, card, number, .. }
         | ToCustomer::PayDebt { amount, card, number }
         | ToCustomer::Collect { amount, card, number } => {
             let is_prepaid = body.use_prepaid(from, amount, present);
@@ -169,7 +190,12 @@ pub(super) fn receive(
                 from: card,
                 until: None,
             };
-            let grounds = Grounds::ServiceOrder(Ticket { order: from, number });
+            let merchant = if let ToCustomer::PayReported { merchant, .. } = message {
+                Some(merchant)
+            } else {
+                None
+            };
+            let grounds = Grounds::ServiceOrder(Ticket { order: from, number }, merchant);
             let step = payment::pay(&mut body, payment, grounds, limits, record, present)?;
             Ok(step.with(card.map(|_| Reply::BankAsked.to(from))))
         }

@@ -172,6 +172,11 @@ impl RequestDigest {
         Self { order, action }
     }
 
+    #[must_use]
+    pub const fn order_id(self) -> OrderId {
+        self.order
+    }
+
     pub(crate) fn is_for(self, order: OrderId) -> bool {
         self.order == order
     }

@@ -32,6 +32,8 @@ pub(crate) enum ToCustomer {
     /// [`Self::PayDebt`] for a retry that the customer did not request, from feature level 4. Neither
     /// a locked password nor the holder's own freeze stops it.
     Collect { amount: Amount, card: Option<CardId>, number: u32 },
+    /// [`Self::Pay`] for a merchant who has been reported for fraud, from feature level 6.
+    PayReported { amount: Amount, card: Option<CardId>, number: u32, merchant: AccountId },
 }
 
 /// A message to a customer's authorization of a service.

@@ -56,7 +56,7 @@ impl Rules {
                 "the file is empty; to screen nothing, write a comment such as \"# No rules.\"";
             return Err(RuleError { line: 1, why: why.to_owned() });
         }
-        let mut bytes = 0_usize;
+        let (mut bytes, mut stops_at_zero) = (0_usize, None);
         for (text, line) in text.split_inclusive('\n').zip(1..=usize::MAX) {
             let at_line = |why| RuleError { line, why };
             bytes = bytes.saturating_add(text.len());
@@ -72,6 +72,13 @@ impl Rules {
                 words.first().map_or(is_in_rule, |it| matches!(*it, "rule" | "shadow" | "and"));
             first_points =
                 first_points.or(rules.rules.last().filter(|it| it.points != 0).map(|_| line));
+            stops_at_zero = stops_at_zero.or((rules.verdict_at(0) > Verdict::Flag).then_some(line));
+        }
+        if let Some(line) =
+            stops_at_zero.filter(|_| rules.rules.iter().all(|it| it.is_shadow || it.points >= 0))
+        {
+            let why = "this threshold would stop every payment, because no rule in force takes points away";
+            return Err(RuleError { line, why: why.to_owned() });
         }
         match first_points.filter(|_| rules.thresholds.is_empty()) {
             None => Ok(rules),
@@ -178,8 +185,12 @@ impl Rule {
             let ranges =
                 self.conditions.iter().filter(|it| it.feature == new.feature && it.is_within);
             let greatest = if new.feature == Feature::Hour { 23 } else { u64::MAX };
+            let least = u64::from(matches!(
+                new.feature,
+                Feature::Amount | Feature::PaymentsHour | Feature::PaymentsDay
+            ));
             let (min, max) =
-                ranges.fold((0, greatest), |(min, max), it| (it.min.max(min), it.max.min(max)));
+                ranges.fold((least, greatest), |(min, max), it| (it.min.max(min), it.max.min(max)));
             if min > max {
                 return Err(format!(
                     "with \"{feature} {sign} {value}\" the rule can never match; for either of two conditions, write two rules"

@@ -165,7 +165,7 @@ impl Rules {
         own.into_iter().zip(self.names()).map(of_name).collect()
     }
 
-    fn verdict_at(&self, points: i32) -> Verdict {
+    pub(super) fn verdict_at(&self, points: i32) -> Verdict {
         let reached = self.thresholds.iter().rfind(|(_, least)| points >= *least);
         reached.map_or(Verdict::Allow, |(verdict, _)| *verdict)
     }

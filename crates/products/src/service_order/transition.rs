@@ -149,10 +149,13 @@ impl Transition<'_> {
         let amount = Amount::from_minor(self.amount())?;
         let (number, is_retry) =
             (self.body.payments, self.body.collection.is_some_and(|it| it.attempts > 1));
+        let (merchant, Present { directory, now, .. }) = (self.body.terms.merchant, self.present);
         self.ask_customer(if self.collects_debt() {
             ToCustomer::Collect { amount, card, number }
         } else if is_retry && self.present.has(Feature::UnlimitedRepayments) {
             ToCustomer::PayDebt { amount, card, number }
+        } else if directory.is_reported(self.order.tenant, merchant, now) {
+            ToCustomer::PayReported { amount, card, number, merchant }
         } else {
             ToCustomer::Pay { amount, card, number }
         })

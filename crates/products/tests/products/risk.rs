@@ -140,6 +140,8 @@ fn a_mistake_is_refused_with_its_line() {
         ("rule a: deny if hour = 1\nshadow a: deny if hour = 2", 2, "both a rule and a shadow"),
         ("flag at 1\nand hour = 1", 2, "must continue a rule"),
         ("\n\nrule a: 5 if hour = 1", 3, "without a threshold"),
+        ("rule a: deny if payments_hour = 0", 1, "can never match"),
+        ("\ndeny at 0\nshadow a: -5 if hour = 1", 2, "every payment"),
         ("flag at 1000001", 1, "no number of points"),
         ("flag at 50\ndeny at 50", 2, "conflicts"),
         ("flag at 50\nflag at 60", 2, "conflicts"),

@@ -100,6 +100,15 @@ impl TransferView {
         })
     }
 
+    /// The leg in which a credit line pays, if the transfer has one. Its payer is a system account.
+    #[must_use]
+    pub fn financed_leg(record: &TransferRecord) -> Option<LegView> {
+        let mut legs = record.journal.legs.iter().zip(&record.states);
+        let (booked, state) =
+            legs.rfind(|(leg, _)| AccountKind::CreditClearing.has_system_id(leg.debit.account))?;
+        Some(LegView::new(*booked, *state, None, false))
+    }
+
     /// The order that sent or received a journal on its own shard. A cross-shard leg names only its
     /// payee.
     #[must_use]

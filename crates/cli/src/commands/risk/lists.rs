@@ -24,9 +24,15 @@ pub(super) struct Findings {
     /// List only payments that this rule has matched
     #[arg(long, value_name = "NAME")]
     rule: Option<String>,
-    /// List only payments with this verdict
+    /// List only payments with this verdict, whether it was applied or not
     #[arg(long, value_enum)]
     verdict: Option<Verdict>,
+    /// List only the payments that were stopped
+    #[arg(long, conflicts_with = "paid")]
+    stopped: bool,
+    /// List only the payments that have paid, which is all of them in the mode flag
+    #[arg(long)]
+    paid: bool,
     #[command(flatten)]
     flags: ListFlags,
 }
@@ -35,13 +41,13 @@ pub(super) struct Findings {
 enum Verdict {
     /// Only a shadow rule objects
     Allow,
-    /// Paid, and reported to you
+    /// The rules flag it
     Flag,
-    /// Needs the password
+    /// The rules challenge it
     Challenge,
-    /// Put off
+    /// The rules hold it
     Hold,
-    /// Rejected
+    /// The rules deny it
     Deny,
 }
 
@@ -100,7 +106,12 @@ impl Findings {
             Verdict::Deny => RiskVerdict::Deny,
         });
         let account = account(self.account.as_deref(), context)?;
-        let filter = FindingFilter { account, rule: self.rule.clone(), verdict };
+        let filter = FindingFilter {
+            account,
+            rule: self.rule.clone(),
+            verdict,
+            is_stopped: (self.stopped || self.paid).then_some(self.stopped),
+        };
         let page = block_on(async {
             let client = context.connect().await?;
             Ok(self
@@ -108,7 +119,17 @@ impl Findings {
                 .search(async |query| client.list_risk_findings(&filter, query).await)
                 .await?)
         })?;
-        let header = ["TIME", "WALLET", "PAYEE", "AMOUNT", "VERDICT", "POINTS", "PAYMENT", "RULES"];
+        let header = [
+            "TIME",
+            "WALLET",
+            "PAYEE",
+            "AMOUNT",
+            "VERDICT",
+            "IN SHADOW",
+            "POINTS",
+            "OUTCOME",
+            "RULES",
+        ];
         ListFlags::show(context.screen(), &page, header, |it| {
             let json = to_json(it);
             let name = |RiskRule { rule, is_shadow }: &RiskRule| rule_name(rule, *is_shadow);
@@ -118,8 +139,13 @@ impl Findings {
                 id(&it.payee).to_owned(),
                 money(it.amount.as_ref()),
                 field(&json, "verdict").to_owned(),
+                field(&json, "shadow_verdict").to_owned(),
                 it.points.to_string(),
-                if it.is_stopped { "stopped" } else { id(&it.subject) }.to_owned(),
+                if it.is_stopped {
+                    "stopped".to_owned()
+                } else {
+                    format!("paid as {}", id(&it.subject))
+                },
                 it.rules.iter().map(name).collect::<Vec<_>>().join(", "),
             ];
             (json, cells)
@@ -135,10 +161,24 @@ impl Counts {
         let counts =
             block_on(async { Ok(context.connect().await?.count_risk_findings(&query).await?) })?;
         let page = ListPage::new(counts, String::new());
-        ListFlags::show(context.screen(), &page, ["DATE", "RULE", "MATCHED", "STOPPED"], |it| {
-            let rule = rule_name(&it.rule, it.is_shadow);
-            (to_json(it), [it.date.clone(), rule, it.matched.to_string(), it.stopped.to_string()])
-        })
+        ListFlags::show(
+            context.screen(),
+            &page,
+            ["DATE", "RULE", "MATCHED", "STOPPED", "WOULD STOP"],
+            |it| {
+                let rule = rule_name(&it.rule, it.is_shadow);
+                (
+                    to_json(it),
+                    [
+                        it.date.clone(),
+                        rule,
+                        it.matched.to_string(),
+                        it.stopped.to_string(),
+                        it.would_stop.to_string(),
+                    ],
+                )
+            },
+        )
     }
 }
 

@@ -8,6 +8,7 @@ use crate::accounts::transfer::Draft;
 use crate::codec;
 use crate::cross_shard::deliver::credited;
 use crate::cross_shard::dispatch::Dispatch;
+use crate::feature::Feature;
 use crate::history::journal::{Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
@@ -107,7 +108,9 @@ impl Ledger {
 
         if !legs.is_empty() {
             self.write(position, &Journal::new(kind, &legs));
-            let is_unnamed = away.len() == legs.len() || financed.dispatch.is_some();
+            let is_unnamed = away.len() == legs.len()
+                || financed.dispatch.is_some()
+                || (movement.financed.is_some() && self.has(Feature::RiskRules));
             // There are too many envelope claims to write a record for each. The receiver's tenant
             // reads them through the receiver's account.
             if is_unnamed && order.kind() != AccountKind::Envelope {

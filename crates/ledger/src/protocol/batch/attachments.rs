@@ -14,12 +14,13 @@ use crate::feature::{Feature, LEVEL_FIRST};
 use crate::model::annotation::Annotation;
 use crate::model::credential::CredentialKind;
 use crate::model::extended::extended;
-use crate::model::id::{AccountId, OrderId};
+use crate::model::id::AccountId;
 use crate::model::key::{Operation, ScopedKey};
 use crate::model::value_date::ValueDate;
 use crate::protocol::archive::OriginalLookup;
 use crate::protocol::audit::{Attribution, AuditRecord};
 use crate::protocol::batch::{Command, Creation, Request, Signature};
+use crate::protocol::risk::ReportedPayee;
 use crate::{codec, hash};
 
 /// The encoded number of [`Command::Attached`].
@@ -73,9 +74,8 @@ pub struct Attachments {
     pub checked_version: Option<u64>,
     /// The [order](crate::FreezeOrder) that a freeze places, or an unfreeze lifts. From feature level 6 on.
     pub freeze_reference: Option<String>,
-    /// The charges and offers that the request pays whose payee has been reported, with that payee. The payer's shard cannot read
-    /// them. From feature level 6 on.
-    pub reported_payees: Option<Vec<(OrderId, AccountId)>>,
+    /// The orders that the request pays or consents to whose payee has been reported. From feature level 6 on.
+    pub reported_payees: Option<Vec<ReportedPayee>>,
 }
 
 extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature + checked_version + freeze_reference + reported_payees]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });

@@ -3,9 +3,10 @@
 use bincode::{Decode, Encode};
 use ledger::{
     AccountId, Amount, Currency, DeviceKeyId, Effect, Limit, Order, Present, Rejection, Report,
-    Step, TenantId, Time,
+    Signed, Step, TenantId, Time,
 };
 
+use super::Outgoing;
 use super::{
     AUTHORIZED_MAX, AUTHORIZED_MS_MAX, Authorized, Device, DeviceKey, STANDING_MAX,
     STANDING_MS_MAX, Scope, Standing, StandingTerms,
@@ -156,13 +157,12 @@ impl WalletAction {
                 return Ok(body.bill_link(link)?.wake_bills(step));
             }
             Self::Consent(_, request) => {
-                body.add_consent(request, now);
-                return Ok(body.step());
+                return Ok(give_consent(body, request, None, record, present));
             }
             Self::SignedConsent(request) => {
                 body.signer(present)?.ok_or(Rejection::PasswordNeeded)?;
-                body.add_consent(request, now);
-                return Ok(body.step());
+                let signed = present.signed_by(body.account);
+                return Ok(give_consent(body, request, signed, record, present));
             }
             Self::Enrol { nonce, proof: _, device } => {
                 if body.is_retired(record, present) {
@@ -187,6 +187,23 @@ impl WalletAction {
             }
         };
         Ok(body.step().report(event.to(body.account)))
+    }
+}
+
+/// The consent to a reported merchant's service order is screened, because no rule can stop the debits that follow.
+fn give_consent(
+    mut body: Body,
+    request: RequestDigest,
+    signed: Option<Signed>,
+    record: &Order,
+    present: Present<'_>,
+) -> Step {
+    body.add_consent(request, present.now);
+    let Some(it) = present.reported_payee(request.order_id()) else { return body.step() };
+    let outgoing = Outgoing::of_service(it.order, it.payee, it.amount, present);
+    match body.screen_consent(outgoing, signed, record, present) {
+        Ok(flag) => body.step().with_all(flag),
+        Err(stopped) => stopped.into_step(record, record),
     }
 }
 

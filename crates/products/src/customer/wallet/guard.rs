@@ -83,7 +83,8 @@ pub(crate) fn release(record: &Order, debit: DebitId, minor: u64) -> Option<Vec<
     let place = revocable.iter().rposition(|one| one.id == debit)?;
     let Revocable { counted, .. } = revocable.remove(place);
     body.counters.give_back(&counted, minor);
-    if matches!(debit, DebitId::Leg(..)) {
+    // A transaction that posts releases nothing.
+    if matches!(debit, DebitId::Leg(..)) && minor > 0 {
         body.profile.retract(minor);
     }
     Some(encode(&body))

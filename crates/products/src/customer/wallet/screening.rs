@@ -11,7 +11,7 @@ use bincode::{Decode, Encode};
 use ledger::directory::Reporter;
 use ledger::{
     AccountId, AccountKind, Amount, Effect, Feature, HoldId, Key, Order, OrderId, Plant, Posted,
-    Present, RefusedDebit, Rejection, RiskRecord, Step, Time, TransferId,
+    Present, RefusedDebit, Rejection, RiskRecord, Signed, Step, Time, TransferId,
 };
 
 use super::Authorized;
@@ -55,6 +55,8 @@ pub(in crate::customer) enum Counts {
     Fully,
     InWindows,
     Nowhere,
+    /// It is only the consent to later payments.
+    Later,
 }
 
 impl Outgoing {
@@ -83,6 +85,23 @@ impl Outgoing {
             },
             merchant: None,
         }
+    }
+
+    /// The confirmation of a service order, or the authorization of a service.
+    pub(in crate::customer) const fn of_service(
+        order: OrderId,
+        merchant: AccountId,
+        amount: Amount,
+        present: Present<'_>,
+    ) -> Self {
+        let paid = Self::new(
+            Payee::Account(merchant),
+            amount,
+            Kind::Purchase,
+            Source::Balance,
+            present.transfer(),
+        );
+        Self { about: Judged::Order(order), ..paid }
     }
 
     /// The same payment, named after the order that its step makes for a bank.
@@ -220,7 +239,7 @@ impl Body {
         match outgoing.counts {
             Counts::Fully => self.profile.observe(minor, now),
             Counts::InWindows => self.profile.observe_hold(minor, now),
-            Counts::Nowhere => {}
+            Counts::Nowhere | Counts::Later => {}
         }
         Ok(effects)
     }
@@ -315,7 +334,20 @@ impl Body {
 
     /// Whether the payment has an authorization that answers a challenge. A signed payment has not used one yet, and does so here.
     fn use_answer(&mut self, outgoing: &Outgoing, consent: &Consent, present: Present<'_>) -> bool {
-        let is_answer = |id| self.stops.iter().any(|stop| stop.answer == Some(id));
+        let is_same = |stop: &Stop| stop.is_about(outgoing.payee, outgoing.requested, self.account);
+        if outgoing.counts == Counts::Later {
+            // A consent comes with its request, so this password is newer than the challenge.
+            let is_open = |stop: &Stop| {
+                stop.verdict == Verdict::Challenge && !stop.has_passed && is_same(stop)
+            };
+            return consent.method == risk::Method::Password && self.stops.iter().any(is_open);
+        }
+        // One answer covers the other legs of the challenged request, and nothing else in its authorization.
+        let is_answer = |id| {
+            self.stops
+                .iter()
+                .any(|it| it.answer == Some(id) && (is_same(it) || it.key == present.key()))
+        };
         if consent.authorization.is_some() {
             return consent.method == risk::Method::Password
                 && consent.authorization.is_some_and(is_answer);
@@ -341,6 +373,22 @@ impl Body {
         self.stops.retain(|stop| now < stop.until);
     }
 
+    /// Screens a consent to later payments. It was given by password, unless it is `signed`.
+    pub(in crate::customer) fn screen_consent(
+        &mut self,
+        outgoing: Outgoing,
+        signed: Option<Signed>,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Result<Vec<Effect>, Box<Stopped>> {
+        let key = signed.and_then(|signed| self.device_keys.iter().find(|it| it.id == signed.key));
+        let method =
+            if signed.is_some() { risk::Method::DeviceKey } else { risk::Method::Password };
+        let consent =
+            Consent { method, device_enrolled: key.map(|it| it.created), ..Consent::default() };
+        self.screen(&Outgoing { counts: Counts::Later, ..outgoing }, &consent, record, present)
+    }
+
     /// The step that sets a card's plan or autopay. One for another person's card is screened, because now the customer is present.
     pub(in crate::customer) fn schedule_step(
         &mut self,
@@ -361,13 +409,8 @@ impl Body {
             Source::Balance,
             present.transfer(),
         );
-        let outgoing =
-            Outgoing { about: Judged::Autopay(card), counts: Counts::Nowhere, ..outgoing };
-        // A consent does not say whether a device gave it, so the newest key is assumed.
-        let device_enrolled = self.device_keys.last().map(|it| it.created);
-        let consent =
-            Consent { method: risk::Method::Password, device_enrolled, ..Consent::default() };
-        match self.screen(&outgoing, &consent, record, present) {
+        let outgoing = Outgoing { about: Judged::Autopay(card), ..outgoing };
+        match self.screen_consent(outgoing, present.signed_by(self.account), record, present) {
             Ok(flag) => self.step().report(changed).with_all(flag),
             Err(stopped) => stopped.into_step(record, record),
         }
@@ -389,7 +432,7 @@ fn reports_against(outgoing: &Outgoing, record: &Order, present: Present<'_>) ->
     let Some(order) = OrderId::of_payee(id) else { return against(id) };
     let named = named_shares(payee, present).into_iter().flatten().map(|share| share.receiver);
     named
-        .chain(outgoing.merchant.or(present.reported_payee(order)))
+        .chain(outgoing.merchant.or(present.reported_payee(order).map(|it| it.payee)))
         .map(against)
         .max_by_key(|it| it.payers)
         .unwrap_or_default()

@@ -162,7 +162,10 @@ fn a_warning_about_one_payee_answers_for_no_other() {
     let mut scene = screened(Layout::CrossShard, "rule all: challenge if amount_minor >= 1");
     assert_eq!(scene.authorize_and_send(scene.payee.account, UNITS), CHALLENGED);
     assert_eq!(scene.authorize_and_send(person(2), UNITS), CHALLENGED);
-    assert_eq!(scene.authorize_and_send(scene.payee.account, UNITS), Ok(()));
+    let both = [(Payee::of(scene.payee.account), UNITS), (Payee::of(person(2)), 5 * UNITS)];
+    scene.wallet(bound(Verification::Password(RIGHT), &both)).unwrap();
+    assert_eq!(scene.send(person(2), 5 * UNITS), CHALLENGED);
+    assert_eq!(scene.send(scene.payee.account, UNITS), Ok(()));
 }
 
 #[test]
