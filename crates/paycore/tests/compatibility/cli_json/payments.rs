@@ -140,7 +140,7 @@ fn webhooks(cli: &mut Recorder) {
         any_has(&endpoint["retries"], "event") && any_has(&endpoint["deliveries"], "status")
     });
     cli.run("event secret acc_wang");
-    cli.run("event rotate acc_wang");
+    cli.run("event rotate acc_wang --keep-old-keys");
     cli.run("event replay acc_wang --all");
     cli.run("event stop acc_wang");
     cli.run("event watch acc_wang --count 4");
