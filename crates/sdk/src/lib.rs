@@ -160,7 +160,7 @@ pub use restricted::{
 };
 pub use security::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecurityStatus};
 pub use session::{Pending, PendingReads, Session};
-pub use suspense::{KeptPayment, RecoveryPage, SuspenseCase};
+pub use suspense::{RecoveryPage, StrandedPayment, SuspenseCase};
 pub use tls::Tls;
 pub use transactions::{
     Exchange, NewPost, NewReversal, NewTransaction, Transaction, TransactionFilter,

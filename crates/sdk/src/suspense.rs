@@ -37,6 +37,8 @@ pub struct SuspenseCase {
 pub struct RecoveryPage {
     /// The banks whose cards still wait.
     pub waiting_banks: Vec<String>,
+    /// Those, and the banks that were opened anyway.
+    pub unbooked_banks: Vec<String>,
     /// The lost payments that were created again from their notes.
     pub recovered: u32,
     /// The lost payments that have no note.
@@ -49,38 +51,42 @@ pub struct RecoveryPage {
     pub has_debits: bool,
     /// The day whose file the bank has yet to deliver.
     pub awaited_file: Option<String>,
-    /// The recovered payments that did not reach their payees.
-    pub kept_payments: Vec<KeptPayment>,
+    /// The recovered payments that have not reached their targets.
+    pub stranded_payments: Vec<StrandedPayment>,
     /// Each listed payment that cannot be booked, with the reason. The bank's cards keep waiting.
     pub unbookable: Vec<String>,
     /// Whether the adapter has answered that it refuses the old cluster.
     pub is_fenced: bool,
 }
 
-/// A recovered card payment whose money has stayed in the wallet, because its payee was missing, paid or expired.
+/// A recovered card payment that has not reached its target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct KeptPayment {
+pub struct StrandedPayment {
     /// The payment: `rep_…`.
     pub reference: String,
     /// The wallet's tenant.
     pub tenant: ledger::TenantId,
     /// The wallet.
     pub account: ledger::AccountId,
-    /// The name of what it was to pay.
-    pub payee: String,
+    /// The name of its payee, or of the wallet or credit line that is missing.
+    pub target: String,
+    /// Until when it waits for that to be created again. `None` if the payee has refused it, and the money is in the wallet.
+    pub waits_until: Option<Time>,
     /// The currency.
     pub currency: Currency,
     /// The amount, in minor units.
     pub amount: i64,
 }
 
-impl KeptPayment {
-    fn read(kept: v1::KeptPayment) -> Option<Self> {
-        let v1::KeptPayment { reference, tenant, account, payee, amount } = kept;
+impl StrandedPayment {
+    fn read(stranded: v1::StrandedPayment) -> Option<Self> {
+        let v1::StrandedPayment { reference, tenant, account, target, amount, wait_end_time } =
+            stranded;
         let (amount, currency) = money(amount.as_ref())?;
         let (tenant, account) = (ledger::TenantId(tenant), read_account(&account)?);
-        Some(Self { reference, tenant, account, payee, currency, amount })
+        let waits_until = time(wait_end_time.as_ref());
+        Some(Self { reference, tenant, account, target, waits_until, currency, amount })
     }
 }
 
@@ -129,12 +135,12 @@ impl Client {
         self.recover(v1::RecoverCardsRequest { bank, page_token, open_anyway: String::new() }).await
     }
 
-    /// The banks whose cards wait for [`Self::recover_cards`]. Operators only.
+    /// Says which banks have yet to be [recovered](Self::recover_cards), and books nothing. Operators only.
     ///
     /// # Errors
     /// An [`Error`] if the call is refused or fails.
-    pub async fn waiting_banks(&self) -> Result<Vec<String>, Error> {
-        Ok(self.recover(v1::RecoverCardsRequest::default()).await?.waiting_banks)
+    pub async fn recovery_status(&self) -> Result<RecoveryPage, Error> {
+        self.recover(v1::RecoverCardsRequest::default()).await
     }
 
     /// Opens a bank's cards without booking what a restore has lost, so that a retry uses its card again. Operators only.
@@ -151,12 +157,14 @@ impl Client {
     async fn recover(&self, request: v1::RecoverCardsRequest) -> Result<RecoveryPage, Error> {
         let page = self.read(request).await?;
         let cases = page.cases.into_iter().map(SuspenseCase::read).collect::<Option<_>>();
-        let kept = page.kept_payments.into_iter().map(KeptPayment::read).collect::<Option<_>>();
+        let stranded =
+            page.stranded_payments.into_iter().map(StrandedPayment::read).collect::<Option<_>>();
         Ok(RecoveryPage {
-            kept_payments: kept.ok_or(Error::Unreadable("payment"))?,
+            stranded_payments: stranded.ok_or(Error::Unreadable("payment"))?,
             unbookable: page.unbookable,
             is_fenced: page.is_fenced,
             waiting_banks: page.waiting_banks,
+            unbooked_banks: page.unbooked_banks,
             recovered: page.recovered,
             without_note: page.without_note,
             cases: cases.ok_or(Error::Unreadable("suspense"))?,

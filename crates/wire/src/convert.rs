@@ -155,7 +155,7 @@ pub use service_orders::{
 pub use settlement::bank_settlement;
 pub use statement::{Page, get_cursor, put_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
-pub use suspense::{NewClearing, NewCorrection, kept_payment, recovered_case, suspense_case};
+pub use suspense::{NewClearing, NewCorrection, recovered_case, stranded_payment, suspense_case};
 pub use transactions::{
     BareIndexes, LegSet, ReversalRequest, dry_run, end_transaction, first_empty_share, forward,
     forwarded_to, forwarding_id, involves, leg_details, new_transaction, omitted_leg, post_part,

@@ -1,13 +1,12 @@
 //! Books what a bank has paid since the backup, one page a call, and then opens its gate.
 //!
 //! The adapter's list is read twice, for the two [passes](Pass). If the adapter has no list, or has lost the start of it, the daily
-//! files follow. The page token is the whole state, and every page can be repeated.
+//! files follow. A last reading reports what is still open. The page token is the whole state, and every page can be repeated.
 
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::directory::{CardGate, GateState, Name};
-use ledger::{Command, Directory, Order, TenantId, Time};
+use ledger::{Command, Directory, OrderId, TenantId, Time};
 use products::BusinessDate;
-use products::repayment::Kind;
 use runtime::{Instant, timeout_at};
 use tonic::Status;
 use wire::audit_log::REASON_BYTES_MAX;
@@ -31,6 +30,8 @@ const BLOCKED: &str = "blocked.";
 enum Place {
     /// After this cursor of the adapter.
     List(Pass, Option<String>),
+    /// The same, in the reading that books nothing.
+    Report(Option<String>),
     /// After this reference. The files stand in for the whole list, or for its start.
     File { date: BusinessDate, after: String, follows_list: bool },
 }
@@ -42,6 +43,7 @@ impl Place {
         Some(match stage {
             "" | "income" => Self::List(Pass::Income, cursor),
             "payouts" => Self::List(Pass::Payouts, cursor),
+            "report" => Self::Report(cursor),
             "files" | "rest" => {
                 let (date, after) = after.split_once('.')?;
                 let (date, after) = (date.parse().ok()?, after.to_owned());
@@ -57,6 +59,7 @@ impl Place {
             Self::List(Pass::Payouts, after) => {
                 format!("payouts.{}", after.as_deref().unwrap_or(""))
             }
+            Self::Report(after) => format!("report.{}", after.as_deref().unwrap_or("")),
             Self::File { date, after, follows_list: false } => format!("files.{date}.{after}"),
             Self::File { date, after, follows_list: true } => format!("rest.{date}.{after}"),
         }
@@ -89,28 +92,31 @@ impl Api {
         let place = Place::read(token).ok_or_else(|| refused(Refusal::PageTokenInvalid))?;
         self.follower.look(deadline).await?;
         let (directory, mut report) = (self.follower.known(), v1::RecoverCardsResponse::default());
+        let now = self.now(deadline).await?;
         if !(asked.bank.is_empty() && asked.open_anyway.is_empty()) {
             let bank = self.banks.known("bank", &asked.bank).map_err(refused)?;
-            let now = self.now(deadline).await?;
-            if let Some(gate) = directory.card_gate(bank.number).filter(|it| it.is_unbooked(now)) {
+            if let Some(gate) = directory.card_gate(bank.number) {
                 let (api, directory) = (self, &*directory);
                 let mut page =
                     Page { api, grant, directory, bank, gate, deadline, is_blocked, report };
-                match asked.open_anyway.as_str() {
-                    "" => page.book(place).await?,
-                    reason => page.force(reason).await?,
+                match (gate.is_unbooked(now), asked.open_anyway.as_str(), place) {
+                    (true, "", place) | (false, "", place @ Place::Report(_)) => {
+                        page.book(place).await?
+                    }
+                    (false, "", _) => page.book(Place::Report(None)).await?,
+                    (true, reason, _) => page.force(reason).await?,
+                    (false, ..) => {}
                 }
                 report = page.report;
             }
         }
         let directory = self.follower.known();
-        let waiting = self.banks.names().filter(|name| {
-            self.banks.number(name).is_some_and(|bank| directory.is_gate_shut(bank))
-        });
-        Ok(v1::RecoverCardsResponse {
-            waiting_banks: waiting.map(str::to_owned).collect(),
-            ..report
-        })
+        let gate = |name: &str| directory.card_gate(self.banks.number(name)?);
+        for (name, gate) in self.banks.names().filter_map(|name| Some((name, gate(name)?))) {
+            report.waiting_banks.extend(gate.opened_at().is_none().then(|| name.to_owned()));
+            report.unbooked_banks.extend(gate.is_unbooked(now).then(|| name.to_owned()));
+        }
+        Ok(report)
     }
 }
 
@@ -118,6 +124,7 @@ impl Page<'_> {
     async fn book(&mut self, place: Place) -> Result<(), Status> {
         let next = match place {
             Place::List(pass, after) => self.book_list(pass, after).await?,
+            Place::Report(after) => self.report(after).await?,
             Place::File { date, after, follows_list } => {
                 self.book_file(date, after, follows_list).await?
             }
@@ -229,9 +236,10 @@ impl Page<'_> {
             }
         };
         self.report.is_fenced = true;
-        // Cards that were opened anyway are in use, and would be refused under their old epoch.
-        if matches!(self.gate.state, GateState::Forced(_)) && page.epoch > self.gate.epoch {
-            self.open(page.epoch, Some("the adapter has given a new epoch")).await?;
+        // Cards that were opened without the list are in use, and would be refused under their old epoch.
+        if self.gate.opened_at().is_some() && page.epoch > self.gate.epoch {
+            let is_forced = matches!(self.gate.state, GateState::Forced(_));
+            self.open(page.epoch, is_forced.then_some("the adapter has given a new epoch")).await?;
         }
         Ok(Some(page))
     }
@@ -239,30 +247,25 @@ impl Page<'_> {
     async fn book_payments(&mut self, payments: &[ListedPayment]) -> Result<(), Status> {
         let bookings: Vec<_> = payments.iter().map(|payment| self.book_payment(payment)).collect();
         let all: Vec<_> = stream::iter(bookings).buffered(AT_ONCE).try_collect().await?;
-        let report = &mut self.report;
-        for ((booked, order), listed) in all.into_iter().zip(payments) {
+        let (report, mut unnoted) = (&mut self.report, Vec::new());
+        for (booked, listed) in all.into_iter().zip(payments) {
             match booked {
                 Booked::Nothing => {}
-                Booked::Recovered(..) => report.recovered = report.recovered.saturating_add(1),
-                Booked::Unnoted(_) => report.without_note = report.without_note.saturating_add(1),
+                Booked::Recovered => report.recovered = report.recovered.saturating_add(1),
+                Booked::Unnoted(order) => {
+                    report.without_note = report.without_note.saturating_add(1);
+                    unnoted.extend(order.map(|order| (TenantId(0), order)));
+                }
                 Booked::Rejected(why) => {
                     report.unbookable.push(format!("{}: {why}", listed.reference));
                     self.is_blocked = true;
                 }
             }
-            if let Some(order) = order {
-                report.cases.extend(convert::recovered_case(&order, &self.api.banks));
-                report.kept_payments.extend(convert::kept_payment(&order));
-            }
         }
-        Ok(())
+        self.report_open(unnoted).await
     }
 
-    /// Returns the payment's order, if the operator may have to hear of it.
-    async fn book_payment(
-        &self,
-        listed: &ListedPayment,
-    ) -> Result<(Booked, Option<Order>), Status> {
+    async fn book_payment(&self, listed: &ListedPayment) -> Result<Booked, Status> {
         let Self { api, grant, directory, deadline, .. } = *self;
         let submit = move |request: ledger::Request| async move {
             let is_action = matches!(request.command, Command::Act { .. });
@@ -270,30 +273,53 @@ impl Page<'_> {
             let intent = if is_action { grant.attribute(intent) } else { intent };
             api.writer.ask(intent, deadline.into()).await.map(|(_, answer)| answer.outcome)
         };
-        let booked = convert::recover_payment(listed, self.bank.number, directory, submit).await?;
-        let (tenant, order) = match booked {
-            Booked::Recovered(tenant, order, kind)
-                if listed.pass() == Pass::Payouts || kind == Kind::Payment =>
-            {
-                (tenant, order)
-            }
-            Booked::Unnoted(Some(order)) => (TenantId(0), order),
-            Booked::Nothing
-            | Booked::Recovered(..)
-            | Booked::Unnoted(None)
-            | Booked::Rejected(_) => {
-                return Ok((booked, None));
-            }
-        };
-        Ok((booked, api.reads.own_order(tenant, order, ReadOptions::fresh(deadline)).await?))
+        convert::recover_payment(listed, self.bank.number, directory, submit).await
     }
 
-    /// Ends the run.
+    /// Reports on a page of payments with notes. It comes last, because a later payment can settle an earlier one.
+    async fn report(&mut self, after: Option<String>) -> Result<Option<Place>, Status> {
+        let has_list = after.is_some();
+        let Some(page) = self.list(after, has_list).await? else { return Ok(None) };
+        let noted = |listed: &ListedPayment| listed.noted_order(self.bank.number, self.directory);
+        let orders = page.payments.iter().filter_map(noted).collect();
+        self.report_open(orders).await?;
+        Ok(page.next.map(|next| Place::Report(Some(next))))
+    }
+
+    async fn report_open(&mut self, orders: Vec<(TenantId, OrderId)>) -> Result<(), Status> {
+        let reads: Vec<_> = orders.into_iter().map(|order| self.open_work(order)).collect();
+        let all: Vec<_> = stream::iter(reads).buffered(AT_ONCE).try_collect().await?;
+        for (case, stranded) in all {
+            self.report.cases.extend(case);
+            self.report.stranded_payments.extend(stranded);
+        }
+        Ok(())
+    }
+
+    /// What the operator has yet to do, or to know, about a payment.
+    async fn open_work(
+        &self,
+        (tenant, id): (TenantId, OrderId),
+    ) -> Result<(Option<v1::SuspenseCase>, Option<v1::StrandedPayment>), Status> {
+        let (reads, deadline) = (&self.api.reads, self.deadline);
+        let Some(order) = reads.own_order(tenant, id, ReadOptions::fresh(deadline)).await? else {
+            return Ok((None, None));
+        };
+        let mut case = convert::recovered_case(&order, &self.api.banks);
+        if case.is_some() {
+            let id = convert::clearing_id(id);
+            let clearing = reads.own_order(tenant, id, ReadOptions::fresh(deadline)).await?;
+            case = case.filter(|_| clearing.is_none_or(|it| it.ended_at.is_none()));
+        }
+        Ok((case, convert::stranded_payment(&order, self.gate.restored_at)))
+    }
+
+    /// Opens the gate, unless a payment could not be booked.
     async fn finish(&self, epoch: u64) -> Result<Option<Place>, Status> {
         if !self.is_blocked {
             self.open(epoch, None).await?;
         }
-        Ok(None)
+        Ok(Some(Place::Report(None)))
     }
 
     /// The old cluster is fenced all the same, if the adapter answers.

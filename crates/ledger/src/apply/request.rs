@@ -104,8 +104,13 @@ impl Ledger {
                 Some(RequestResult::Later { replayed: true })
             }
             KeyUse::Answered(outcome) => {
-                if let (Command::Act { order, action }, Ok(_)) = (request.command.bare(), outcome) {
+                if let (Command::Act { order, action }, Ok(posted)) =
+                    (request.command.bare(), outcome)
+                {
                     self.replay_share(position, *order, action, fetched);
+                    if self.directory.has_card_gates() {
+                        self.wake_bank_payment(*order, posted);
+                    }
                 }
                 self.replay_renumbering(request, outcome.ok().map(|posted| posted.transfer));
                 Some(RequestResult::Now(Answer { outcome, replayed: true }))

@@ -46,17 +46,6 @@ impl Site {
         Self { old, bank, address, window_s }
     }
 
-    /// Opens a wallet of tenant 7 with 100.00 and a card.
-    fn open(&self, wallet: &str, number: &str) {
-        self.old.json(&format!(
-            "account open --currency CNY --alias {wallet} --opening 100 --tenant 7"
-        ));
-        let mut bind = self.old.command(&format!("card bind {wallet} sim --label visa --tenant 7"));
-        let mut child = bind.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
-        writeln!(child.stdin.take().unwrap(), "{number}").unwrap();
-        assert!(child.wait().unwrap().success());
-    }
-
     fn back_up(&self) {
         self.old.json("cluster backup backup --topology cluster.toml");
     }
@@ -82,6 +71,16 @@ impl Site {
 }
 
 const VISA: &str = "4111111111111111";
+
+/// Opens a wallet of tenant 7 with 100.00 and a card.
+fn open(cluster: &Cluster, wallet: &str, number: &str) {
+    let flags = format!("--idempotency-key {wallet} --tenant 7");
+    cluster.json(&format!("account open --currency CNY --alias {wallet} --opening 100 {flags}"));
+    let mut bind = cluster.command(&format!("card bind {wallet} sim --label visa {flags}"));
+    let mut child = bind.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    writeln!(child.stdin.take().unwrap(), "{number}").unwrap();
+    assert!(child.wait().unwrap().success());
+}
 
 fn top_up(wallet: &str, amount: &str, key: &str) -> String {
     format!("card top-up {wallet} visa {amount} --idempotency-key {key} --tenant 7")
@@ -127,7 +126,7 @@ fn keys(text: &str) -> [String; 4] {
 #[test]
 fn lost_payments_replay_under_every_key_and_the_old_cluster_is_fenced() {
     let mut site = Site::new(3_600, "");
-    site.open("acc_lin", VISA);
+    open(&site.old, "acc_lin", VISA);
     site.back_up();
     let mut lost = keys("invoice-1").map(|key| top_up("acc_lin", "10.00", &key)).to_vec();
     for card in ["visa", "sim/token"] {
@@ -157,7 +156,7 @@ fn lost_payments_replay_under_every_key_and_the_old_cluster_is_fenced() {
 #[test]
 fn a_shortfall_names_its_wallet_and_is_collected_once() {
     let mut site = Site::new(3_600, "");
-    site.open("acc_lin", VISA);
+    open(&site.old, "acc_lin", VISA);
     site.old.json("account open --currency CNY --alias acc_wang --opening 100 --tenant 7");
     site.back_up();
     let gift = "transfer acc_wang acc_lin 50.00 --currency CNY --tenant 7";
@@ -185,12 +184,29 @@ fn a_shortfall_names_its_wallet_and_is_collected_once() {
     assert_refused(&new, &collect, "ORDER_NOT_PAYABLE");
     assert_eq!(balance(&new, "acc_lin"), 2_000);
     assert_eq!(new.json("repayment suspense")["suspense"], json!([]));
+    assert_eq!(counts(&new.json("repayment recover --bank sim")), json!([0, 0, 0]));
+}
+
+#[test]
+fn a_new_customers_calls_are_repeated_in_order() {
+    let mut site = Site::new(3_600, "");
+    site.back_up();
+    open(&site.old, "acc_new", VISA);
+    let lost = top_up("acc_new", "77.00", "first");
+    let name = paid(&site.old, &lost);
+
+    let new = site.restore("");
+    let report = new.json(RECOVER);
+    assert!(report["banks"][0]["stranded"][0]["waits_until"].is_string(), "{report}");
+    open(&new, "acc_new", VISA);
+    assert_eq!(paid(&new, &lost), name);
+    assert_eq!((balance(&new, "acc_new"), site.payments()), (json!(17_700), 1));
 }
 
 #[test]
 fn a_gate_that_was_opened_anyway_is_audited_and_can_still_be_booked() {
     let mut site = Site::new(3_600, "");
-    site.open("acc_lin", VISA);
+    open(&site.old, "acc_lin", VISA);
     site.back_up();
     paid(&site.old, &top_up("acc_lin", "10.00", "lost"));
     site.bank = None;
@@ -202,7 +218,7 @@ fn a_gate_that_was_opened_anyway_is_audited_and_can_still_be_booked() {
     assert!(new.json("audit log").to_string().contains("adapter-is-down"));
 
     site.bank = Some(BankSim::start(&site.old, &site.address, ""));
-    assert_eq!(counts(&new.json("repayment recover --bank sim")), json!([1, 0, 0]));
+    assert_eq!(counts(&new.json(RECOVER)), json!([1, 0, 0]));
     paid(&new, &top_up("acc_lin", "1.00", "new"));
     assert_eq!(balance(&new, "acc_lin"), 11_100);
 }
@@ -210,7 +226,7 @@ fn a_gate_that_was_opened_anyway_is_audited_and_can_still_be_booked() {
 #[test]
 fn neither_a_drill_nor_another_name_takes_over_the_cards() {
     let mut site = Site::new(3_600, "");
-    site.open("acc_lin", VISA);
+    open(&site.old, "acc_lin", VISA);
     site.back_up();
     let drill = site.restore("--drill");
     let topology = std::fs::read_to_string(site.old.topology()).unwrap();
@@ -227,7 +243,7 @@ fn neither_a_drill_nor_another_name_takes_over_the_cards() {
 
 /// The daily file has no cards, so the payment goes to suspense.
 fn assert_is_booked_from_the_file(site: &mut Site) {
-    site.open("acc_lin", VISA);
+    open(&site.old, "acc_lin", VISA);
     site.back_up();
     let retry = top_up("acc_lin", "10.00", &key_from_clock(5));
     let lost = paid(&site.old, &retry);
@@ -255,7 +271,7 @@ fn an_adapter_without_a_list_keeps_cards_waiting_for_its_file() {
 #[test]
 fn a_lost_claim_is_collected_from_the_closed_wallets_money_once() {
     let mut site = Site::new(3_600, "");
-    site.open("acc_lin", VISA);
+    open(&site.old, "acc_lin", VISA);
     site.old.json("closure sweep acc_lin --tenant 7");
     site.back_up();
     let claim = |amount: &str| {

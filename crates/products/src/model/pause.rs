@@ -16,7 +16,12 @@ const LOOK_MS_MAX: u64 = 60 * 60 * 1_000;
 /// When an order that waits for a gate looks again.
 pub(crate) fn next_look(directory: &Directory, now: Time) -> Time {
     let restored = directory.card_gates().map(|(_, gate)| gate.restored_at).max().unwrap_or(now);
-    now.plus_ms((now.0.saturating_sub(restored.0) / 8).clamp(LOOK_MS_MIN, LOOK_MS_MAX))
+    look_after(restored, now)
+}
+
+/// When an order that has waited since a time looks again.
+pub(crate) fn look_after(since: Time, now: Time) -> Time {
+    now.plus_ms((now.0.saturating_sub(since.0) / 8).clamp(LOOK_MS_MIN, LOOK_MS_MAX))
 }
 
 /// The time for which debts stand still.

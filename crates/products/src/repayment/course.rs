@@ -161,6 +161,11 @@ impl Course {
         Self { state, ..self }
     }
 
+    /// Takes back [`Self::paying`], so that the payee is tried again.
+    pub(super) const fn unpaid(self) -> Self {
+        Self { state: State::UnderWay, ..self }
+    }
+
     #[must_use]
     pub fn inquired(self, bank: Bank) -> Self {
         match bank {

@@ -6,6 +6,7 @@ mod credit;
 mod level;
 mod note;
 mod order;
+mod orphans;
 mod privileged;
 mod recovery;
 mod refunds;
@@ -22,6 +23,7 @@ pub use order::{
     Action, BankCall, BankCard, Body, CARD_BYTES_MAX, Ended, LATE_MS, PAY_MS, Terms, WINDOW_MS_MAX,
     bank_call, is_debited, is_ignored, late,
 };
+pub use orphans::Awaited;
 pub(crate) use recovery::is_approved_by_bank;
 pub use recovery::{Lost, Shortfall};
 pub use settlement::{SETTLE_DAYS_MAX, settlement};

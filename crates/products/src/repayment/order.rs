@@ -38,7 +38,7 @@ use crate::repayment::note::Note;
 use crate::repayment::recovery::{self, Lost, Recovery};
 use crate::repayment::refunds::{self, Refunds};
 use crate::repayment::unnoted::{self, Unnoted};
-use crate::repayment::{credit, settlement, suspense, under_way};
+use crate::repayment::{credit, orphans, settlement, suspense, under_way};
 use crate::tables::Cards;
 use crate::tables::tariff::Funding;
 
@@ -348,9 +348,13 @@ impl Product for Repayments {
         let mut after: Body = codec::get_hot(after).expect("it was just written");
         let state = after.course.map(|course| course.state());
         let last = after.progress.last().map(|(state, _)| *state);
+        let was_booking = after.recovery.is_booking();
         let answer = recovery::answer(&mut after, step.next == Next::End);
-        let Some(state) = state.filter(|state| last != Some(*state)) else {
-            let body = answer.as_ref().map(|_| encode(&after));
+        // An orphan's tries are not news.
+        let is_news =
+            |state: &State| last != Some(*state) && (state.is_final() || !after.recovery.is_orphan);
+        let Some(state) = state.filter(is_news) else {
+            let body = was_booking.then(|| encode(&after));
             return Ok(Step { body: body.or(step.body), ..step }.with(answer));
         };
         after.progress.push((state, present.now));
@@ -477,9 +481,16 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             }
         }
         Trigger::Due => Ok(on_deadline(order, present)),
-        Trigger::Spent { note: _, refused } => Ok(paid(Body::of(order), refused.is_none(), now)),
-        Trigger::Refused(_) => {
+        Trigger::Spent { note: _, refused } => {
             let body = Body::of(order);
+            let waits = refused.and_then(|why| orphans::await_payee(&body, why, now));
+            Ok(waits.unwrap_or_else(|| paid(body, refused.is_none(), now)))
+        }
+        Trigger::Refused(why) => {
+            let body = Body::of(order);
+            if let Some(step) = orphans::await_payee(&body, why, now) {
+                return Ok(step);
+            }
             // A refund could not leave the account.
             if body.course.is_some_and(|course| course.state() == State::Done) {
                 return Ok(refunds::wait(body, now));

@@ -10,7 +10,7 @@
 //! | Hear | The bank's word is applied. A payout from another card proves that card's debit |
 //! | Forward | A card payment goes on to its payee. For a service order, or if the payee refuses it, it stays in the wallet |
 //!
-//! The request is answered after the last step, so the gate opens only on finished books. Until then every other step of the
+//! The request is answered after the last step, so the gate opens only on finished books, except for [orphans]. Until then every other step of the
 //! bank's payments waits, because the lost cluster may have taken it too.
 //!
 //! Invariant: recovery sends nothing to a card that the lost cluster had not begun to send, under the same reference.
@@ -25,7 +25,7 @@ use ledger::{
 use super::course::{Bank, Course, Goal};
 use super::note::Note;
 use super::order::{Body, Ended, Terms, encode, hear_in, not_paid};
-use super::{credit, suspense, unnoted};
+use super::{credit, orphans, suspense, unnoted};
 use crate::bank::{Fate, Word};
 use crate::event::repayment::{Kind, State};
 use crate::message::credit::Message;
@@ -42,6 +42,12 @@ const CLAIMS_MAX: usize = 64;
 pub(super) struct Recovery {
     /// Whether the lost cluster created the order.
     pub(super) is_lost: bool,
+    /// When it was created again.
+    pub(super) at: Time,
+    /// Whether it [waits](orphans) for something that was lost too, or has done so for its payee.
+    pub(super) is_orphan: bool,
+    /// What lost refunds have taken of a payment that did not reach its payee, in minor units.
+    returned: u64,
     /// Whether money that the payee refuses must not go back to the card.
     keeps_money: bool,
     booking: Option<Booking>,
@@ -55,10 +61,11 @@ pub(super) struct Recovery {
     tenant: Option<TenantId>,
 }
 
-/// A request to recover the payment, until it is answered.
+/// The work of a request to recover the payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 struct Booking {
-    request: TransferId,
+    /// `None` once it is answered.
+    request: Option<TransferId>,
     side: Bank,
     /// `None` once it is applied.
     word: Option<Word>,
@@ -91,6 +98,10 @@ impl Recovery {
         self.is_lost || self.keeps_money || self.booking.is_some()
     }
 
+    pub(super) const fn is_booking(&self) -> bool {
+        self.booking.is_some()
+    }
+
     /// Gives up the claims that this much would have paid.
     pub(super) fn drop_claims(&mut self, arrived: u64) {
         self.claims.retain(|(_, amount)| amount.minor() > arrived);
@@ -109,6 +120,21 @@ impl Body {
         let account = self.terms.account;
         (self.recovery.is_lost && account != AccountId::in_slot(0, account.slot()))
             .then_some(account)
+    }
+
+    /// When a payment with a note was created again.
+    #[must_use]
+    pub fn recovered_at(&self) -> Option<Time> {
+        (self.recovery.at > Time(0)).then_some(self.recovery.at)
+    }
+
+    /// What has stayed in the wallet of a card payment that its payee has refused.
+    #[must_use]
+    pub fn kept(&self) -> Option<Amount> {
+        let is_refused =
+            self.terms.kind == Kind::Payment && self.course?.state() == State::Refunded;
+        let rest = self.terms.amount.minor().saturating_sub(self.recovery.returned);
+        Amount::from_minor(rest).ok().filter(|_| is_refused)
     }
 
     /// The tenant of that wallet.
@@ -144,7 +170,8 @@ pub(super) fn recover(
     {
         return Err(Rejection::InvalidCommand);
     }
-    let booking = Booking { request: present.transfer(), side, word: Some(word), made_at: None };
+    let booking =
+        Booking { request: Some(present.transfer()), side, word: Some(word), made_at: None };
     if let Some(mut body) = (!order.body.is_empty()).then(|| Body::of(order)) {
         let payment = body.course.and_then(|course| course.payment(side));
         let is_settled = payment.is_some_and(|payment| payment.fate() != Fate::Open);
@@ -164,21 +191,34 @@ pub(super) fn recover(
     if word == Word::Declined && (side == Bank::Payers || terms.from.is_none()) {
         return Err(Rejection::PaymentDeclined);
     }
-    let first = match terms.counted.clone() {
-        Some((line, note)) if line.is_lender() => {
-            Effect::Send(line, Message::Recover { note, made_at }.encode())
-        }
-        Some((payment, _)) if terms.kind == Kind::Refund => {
-            ToPayment::LostRefund(terms.amount).to(payment)
-        }
-        Some(_) | None => ToPayment::Continue.to(order.id),
-    };
-    let booking = Some(Booking { made_at: Some(made_at), ..booking });
-    let recovery = Recovery { is_lost: true, booking, ..Recovery::default() };
+    let booking = Booking { made_at: Some(made_at), ..booking };
+    let recovery = Recovery { is_lost: true, at: present.now, ..Recovery::default() };
     // The other card's bank may not have had the note yet.
     let body =
         Body { recovery, receipt: note.receipt.map(Box::new), ..Body::new(terms, None, made_at) };
-    Ok(body.step(next_look(present.directory, present.now)).with(Effect::AnswerLater).with(first))
+    Ok(begin(order, body, booking, present))
+}
+
+/// Sends the first message, unless the payment must wait for its wallet. A request is then answered at once.
+fn begin(order: &Order, mut body: Body, booking: Booking, present: Present<'_>) -> Step {
+    let drawable = drawable(present.account(body.terms.account), order);
+    if orphans::awaits_wallet(&body, present, drawable) {
+        body.recovery.booking = Some(Booking { request: None, ..booking });
+        return orphans::wait(body, present.now);
+    }
+    (body.recovery.booking, body.recovery.is_orphan) = (Some(booking), false);
+    let first = match body.terms.counted.clone() {
+        Some((line, note)) if line.is_lender() => {
+            let made_at = booking.made_at.unwrap_or(present.now);
+            Effect::Send(line, Message::Recover { note, made_at }.encode())
+        }
+        Some((payment, _)) if body.terms.kind == Kind::Refund => {
+            ToPayment::LostRefund(body.terms.amount).to(payment)
+        }
+        Some(_) | None => ToPayment::Continue.to(order.id),
+    };
+    let later = booking.request.map(|_| Effect::AnswerLater);
+    body.step(next_look(present.directory, present.now)).with(later).with(first)
 }
 
 /// Handles a message, or its return.
@@ -190,8 +230,13 @@ pub(super) fn receive(
     let mut body = Body::of(order);
     let is_starting = body.recovery.booking.is_some() && body.course.is_none();
     if let Trigger::Undelivered { to, why, .. } = trigger {
+        let answer = |request: Option<_>, result| request.map(|it| Effect::Answer(it, result));
         if let Some(booking) = body.recovery.booking.take_if(|_| to == order.id) {
-            return Ok(body.step(order.due).with(Effect::Answer(booking.request, Err(why))));
+            return Ok(body.step(order.due).with(answer(booking.request, Err(why))));
+        }
+        if is_starting && to.is_lender() && body.may_await(why, present.now) {
+            let request = body.recovery.booking.as_mut().and_then(|it| it.request.take());
+            return Ok(orphans::wait(body, present.now).with(answer(request, Ok(()))));
         }
         if !is_starting {
             let is_expected = body.recovery.must_keep_money();
@@ -207,6 +252,12 @@ pub(super) fn receive(
     let Trigger::Received { from, message } = trigger else {
         return Err(Rejection::InvalidCommand);
     };
+    // Its call was replayed.
+    if message.is_empty() {
+        let is_in_flight = body.course.is_some_and(|course| course.state() == State::Paying);
+        let is_woken = body.awaited().is_some() && !is_in_flight;
+        return Ok(if is_woken { Step::wait(present.now) } else { Step::unchanged(order) });
+    }
     match ToPayment::read(message)? {
         ToPayment::Continue if is_starting => start(order, body, u64::MAX, present),
         ToPayment::RefundInWallet(minor) if is_starting => start(order, body, minor, present),
@@ -313,10 +364,10 @@ fn apply_word(order: &Order, mut body: Body, present: Present<'_>) -> Result<Ste
 pub(super) fn answer(after: &mut Body, ends: bool) -> Option<Effect> {
     let is_forwarding = after.course.is_some_and(|course| {
         course.goal() == Goal::Payee && matches!(course.state(), State::UnderWay | State::Paying)
-    });
+    }) && !after.recovery.is_orphan;
     let is_done = |booking: &mut Booking| ends || (booking.word.is_none() && !is_forwarding);
     let Booking { request, made_at, .. } = after.recovery.booking.take_if(is_done)?;
-    Some(Effect::Answer(request, made_at.map(drop).ok_or(Rejection::OrderExists)))
+    Some(Effect::Answer(request?, made_at.map(drop).ok_or(Rejection::OrderExists)))
 }
 
 /// The step at a deadline, if a restore changes it.
@@ -324,6 +375,11 @@ pub(super) fn on_deadline(order: &Order, body: &Body, present: Present<'_>) -> O
     let Present { now, directory, .. } = present;
     let Terms { from, to, payee, .. } = &body.terms;
     let is_shut = || from.iter().chain(to).any(|card| directory.is_gate_shut(card.bank));
+    if let Some(booking) =
+        body.recovery.booking.filter(|_| body.recovery.is_orphan && body.course.is_none())
+    {
+        return Some(begin(order, body.clone(), booking, present));
+    }
     let must_wait = match body.recovery.booking {
         Some(booking) => booking.word.is_some(),
         None => is_shut() && body.terms.is_bank_payment(),
@@ -353,9 +409,16 @@ pub(super) fn return_shortfall(order: &Order, body: &Body, present: Present<'_>)
 /// Counts a refund that has reached the card as handled, and tells it how much of it the wallet has.
 fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amount) -> Step {
     body.recovery.keeps_money = true;
-    // A payment without a note may not have heard its bank yet.
+    if body.recovery.is_orphan {
+        // Its payee may never come, and would have given this back.
+        body.course = body.course.map(|it| if it.paying().is_some() { it.paid(false) } else { it });
+    }
+    // A payment may not have heard its bank yet.
     let has_payee =
-        body.course.is_some_and(|it| !matches!(it.state(), State::Refunded | State::NotFunded));
+        body.course.is_none_or(|it| !matches!(it.state(), State::Refunded | State::NotFunded));
+    if !has_payee {
+        body.recovery.returned = body.recovery.returned.saturating_add(amount.minor());
+    }
     let in_wallet = if has_payee { body.refunds.handle(amount.minor()) } else { amount.minor() };
     if let Ok(rest) = Amount::from_minor(amount.minor().saturating_sub(in_wallet))
         && body.recovery.claims.len() < CLAIMS_MAX

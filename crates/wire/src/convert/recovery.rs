@@ -5,10 +5,10 @@
 use ledger::directory::{CardGate, Name, Record};
 use ledger::{
     Amount, Command, Currency, Directory, Key, KeyReceipt, Operation, OrderId, Outcome, Rejection,
-    Request, TenantId,
+    Request, TenantId, Time,
 };
 use products::bank::Word;
-use products::repayment::{Action, Bank, CARD_BYTES_MAX, Kind, Note, Unnoted};
+use products::repayment::{Action, Bank, CARD_BYTES_MAX, Note, Unnoted};
 use sha2::{Digest, Sha256};
 
 use super::derive::{doubt_id, late_id};
@@ -42,10 +42,10 @@ pub enum Pass {
 /// What has become of a listed payment. A repeated recovery gives the same result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Booked {
-    /// The cluster has it, it has moved no money, or its reference is not paycore's.
+    /// The backup has it, it has moved no money, or its reference is not paycore's.
     Nothing,
     /// It was created again from its note.
-    Recovered(TenantId, OrderId, Kind),
+    Recovered,
     /// It has no note. This order of the operator has booked it, unless the bank has yet to decide.
     Unnoted(Option<OrderId>),
     /// It cannot be booked, so the gate must stay shut.
@@ -79,6 +79,14 @@ impl ListedPayment {
         is_same.then_some(note)
     }
 
+    /// The order that its note names, and that order's tenant. One card's repayment of another is named by its debit only.
+    #[must_use]
+    pub fn noted_order(&self, bank: u16, directory: &Directory) -> Option<(TenantId, OrderId)> {
+        let order = repayment_with_reference(&self.reference, self.side() == Bank::Payers)?;
+        let note = self.open_note(order, bank, directory)?;
+        (self.side() == Bank::Payers || note.terms.from.is_none()).then_some((note.tenant, order))
+    }
+
     fn unnoted(&self, bank: u16) -> Result<Unnoted, Rejection> {
         Ok(Unnoted {
             bank,
@@ -99,17 +107,19 @@ pub async fn recover_payment<E, F: Future<Output = Result<Outcome, E>>>(
     directory: &Directory,
     submit: impl Fn(Request) -> F,
 ) -> Result<Booked, E> {
+    // The backup may have the outcome of an earlier recovery.
+    let restored_at = directory.card_gate(bank).map_or(Time(0), |gate| gate.restored_at);
     let side = listed.side();
     let Some(order) = repayment_with_reference(&listed.reference, side == Bank::Payers) else {
         return Ok(Booked::Nothing);
     };
     if let Some(note) = listed.open_note(order, bank, directory) {
-        let (tenant, kind, receipts) = (note.tenant, note.terms.kind, receipts(&note));
+        let (tenant, receipts) = (note.tenant, receipts(&note));
         let recover = Action::Recover(Box::new(note), side, listed.word);
         let booked = match submit(act(tenant, order, &recover)).await? {
-            Ok(_) => Some(Booked::Recovered(tenant, order, kind)),
+            Ok(posted) if posted.at >= restored_at => Some(Booked::Recovered),
             // An earlier run may have created it, and stopped before its key.
-            Err(Rejection::OrderExists) => Some(Booked::Nothing),
+            Ok(_) | Err(Rejection::OrderExists) => Some(Booked::Nothing),
             Err(Rejection::PaymentDeclined) => return Ok(Booked::Nothing),
             // Another bank had no note of the payment's other side, which has taken the id.
             Err(Rejection::OrderNotFound | Rejection::OrderNotPayable) => None,
@@ -124,7 +134,7 @@ pub async fn recover_payment<E, F: Future<Output = Result<Outcome, E>>>(
         }
     }
     match listed.unnoted(bank) {
-        Ok(lost) => book_unnoted(order, lost, submit).await,
+        Ok(lost) => book_unnoted(order, lost, restored_at, submit).await,
         Err(why) => Ok(Booked::Rejected(why)),
     }
 }
@@ -147,6 +157,7 @@ fn receipts(note: &Note) -> Vec<Request> {
 async fn book_unnoted<E, F: Future<Output = Result<Outcome, E>>>(
     order: OrderId,
     lost: Unnoted,
+    restored_at: Time,
     submit: impl Fn(Request) -> F,
 ) -> Result<Booked, E> {
     let (side, book) = (lost.side, Action::BookUnnoted(Box::new(lost.clone())));
@@ -165,6 +176,7 @@ async fn book_unnoted<E, F: Future<Output = Result<Outcome, E>>>(
         Err(why) => return Ok(Booked::Rejected(why)),
     };
     Ok(match submit(act(OPERATOR, doubt_id(order, side), &Action::Doubt(Box::new(lost)))).await? {
+        Ok(posted) if posted.at < restored_at => Booked::Nothing,
         Ok(_) | Err(Rejection::OrderExists | Rejection::OrderNotFound) => Booked::Unnoted(booking),
         Err(why) => Booked::Rejected(why),
     })

@@ -3,7 +3,7 @@
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
 use products::closure;
 use products::customer::{self, CardAction};
-use products::repayment::{Action, Bank, Body, Kind, State, clearing, correction};
+use products::repayment::{Action, Awaited, Bank, Body, Kind, Terms, clearing, correction};
 
 use super::answers::{Made, timestamp};
 use super::context::TenantContext;
@@ -203,17 +203,27 @@ pub fn recovered_case(booked: &Order, banks: &Banks) -> Option<v1::SuspenseCase>
     })
 }
 
-/// A recovered card payment, if its payee has refused it.
+/// A recovered payment, if it waits for something that was lost too, or has stayed in its wallet since this restore.
 #[must_use]
-pub fn kept_payment(booked: &Order) -> Option<v1::KeptPayment> {
-    let Body { terms, course, .. } = Body::of(booked);
-    (terms.kind == Kind::Payment && course?.state() == State::Refunded).then_some(())?;
-    Some(v1::KeptPayment {
+pub fn stranded_payment(booked: &Order, restored_at: Time) -> Option<v1::StrandedPayment> {
+    let body = Body::of(booked);
+    let Terms { account, amount, payee, .. } = body.terms;
+    let (target, amount, waits_until) = match body.awaited() {
+        Some((Awaited::Wallet, until)) => (account_name(account), amount, Some(until)),
+        Some((Awaited::Line(_), until)) => {
+            (format!("{}/credit-lines", account_name(account)), amount, Some(until))
+        }
+        Some((Awaited::Payee(payee), until)) => (counter_name(payee), amount, Some(until)),
+        None if body.recovered_at()? >= restored_at => (counter_name(payee?), body.kept()?, None),
+        None => return None,
+    };
+    Some(v1::StrandedPayment {
         reference: RepaymentId::from(booked.id).to_string(),
         tenant: booked.tenant.0,
-        account: account_name(terms.account),
-        payee: counter_name(terms.payee?),
-        amount: Some(money(booked.currency, terms.amount.minor())),
+        account: account_name(account),
+        target,
+        amount: Some(money(booked.currency, amount.minor())),
+        wait_end_time: waits_until.map(timestamp),
     })
 }
 
@@ -225,7 +235,7 @@ fn case_of(booked: &Order, banks: &Banks) -> v1::SuspenseCase {
     v1::SuspenseCase {
         reference: written.map_or_else(|| RepaymentId::from(booked.id).to_string(), str::to_owned),
         bank: card.map(|card| banks.name(card.bank)).unwrap_or_default(),
-        card: banks.card_name(card),
+        card: banks.card_name(card.filter(|_| written.is_none() || body.recovered_for().is_none())),
         account: body.recovered_for().map(account_name).unwrap_or_default(),
         tenant: body.recovered_tenant(booked).0,
         awaits_refund: body.shortfall().is_some_and(|it| it.awaits_refund),

@@ -1,13 +1,13 @@
 //! `paycore repayment recover`: books the card payments that a restore has lost, and opens the cards.
 
-use client::{Client, KeptPayment};
+use client::{Client, StrandedPayment};
 use serde::Serialize;
 
 use super::super::context::CliContext;
 use super::super::views::Amount;
 use super::suspense::Case;
 use app::exit::Failure;
-use app::output::{Paint, Show};
+use app::output::{Paint, Show, time};
 
 /// The cases that are shown for one bank. `paycore repayment suspense` lists them all.
 const CASES_SHOWN_MAX: usize = 10_000;
@@ -21,7 +21,7 @@ const CASES_SHOWN_MAX: usize = 10_000;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore repayment recover")]
 pub(super) struct Args {
-    /// Only this bank, as named in the topology. It also books a bank that was opened with --open-anyway
+    /// Only this bank, as named in the topology. After its recovery, this shows what is still open
     #[arg(long, value_name = "BANK")]
     bank: Option<String>,
     /// Open the bank's cards without booking anything, so that retries and schedules may use them twice. The audit log
@@ -42,40 +42,62 @@ struct Bank {
     bank: String,
     /// Whether its cards work.
     open: bool,
+    /// Whether all its lost payments are booked.
+    booked: bool,
     /// Whether its adapter refuses the old cluster.
     fenced: bool,
     recovered: u64,
     without_note: u64,
     in_suspense: usize,
     cases: Vec<Case>,
-    kept_payments: Vec<Kept>,
+    stranded: Vec<Stranded>,
     unbookable: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     awaited_file: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
     #[serde(skip)]
-    was_waiting: bool,
+    was_unbooked: bool,
     /// The token of the next page. `None` when no page is left, or after a failure.
     #[serde(skip)]
     next: Option<String>,
 }
 
-/// A payment that stayed in its wallet.
+/// A payment that has not reached its target.
 #[derive(Debug, Serialize)]
-struct Kept {
+struct Stranded {
     reference: String,
     tenant: u32,
     account: String,
-    payee: String,
+    target: String,
     amount: Amount,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    waits_until: Option<String>,
 }
 
-impl From<KeptPayment> for Kept {
-    fn from(kept: KeptPayment) -> Self {
-        let KeptPayment { reference, tenant, account, payee, currency, amount, .. } = kept;
-        let (account, amount) = (account.to_string(), Amount::new(amount, currency));
-        Self { reference, tenant: tenant.0, account, payee, amount }
+impl From<StrandedPayment> for Stranded {
+    fn from(it: StrandedPayment) -> Self {
+        Self {
+            reference: it.reference,
+            tenant: it.tenant.0,
+            account: it.account.to_string(),
+            target: it.target,
+            amount: Amount::new(it.amount, it.currency),
+            waits_until: it.waits_until.map(time),
+        }
+    }
+}
+
+impl Stranded {
+    fn line(&self) -> String {
+        let Self { reference, tenant, account, target, amount, waits_until } = self;
+        let fate = match waits_until {
+            Some(until) => {
+                format!("waits until {until} for {target} to be created again or unfrozen")
+            }
+            None => format!("was refused by {target}, and is in {account}"),
+        };
+        format!("  {reference}  {amount}  {fate}  tenant {tenant}")
     }
 }
 
@@ -89,7 +111,7 @@ impl Bank {
             self.in_suspense = self.in_suspense.saturating_add(page.cases.len());
             self.cases.extend(page.cases.into_iter().map(Case::from));
             self.cases.truncate(CASES_SHOWN_MAX);
-            self.kept_payments.extend(page.kept_payments.into_iter().map(Kept::from));
+            self.stranded.extend(page.stranded_payments.into_iter().map(Stranded::from));
             self.unbookable.extend(page.unbookable);
             self.fenced |= page.is_fenced;
             (self.next, self.awaited_file) = (page.next, page.awaited_file);
@@ -111,17 +133,17 @@ impl Bank {
     fn text(&self, paint: Paint) -> String {
         let Self { bank, recovered, without_note, in_suspense, .. } = self;
         let state = if self.open { paint.good("cards are open") } else { paint.bad("cards wait") };
+        let lost = recovered.saturating_add(*without_note);
         let mut lines = vec![format!(
-            "{bank}: {state} · {recovered} lost payments recovered · {without_note} without a note · {in_suspense} in suspense"
+            "{bank}: {state} · {lost} lost payments · {without_note} of them without a note · {in_suspense} in suspense"
         )];
         lines.extend(self.cases.iter().map(|case| format!("  {}", case.line())));
-        for Kept { reference, tenant, account, payee, amount } in &self.kept_payments {
-            lines.push(format!(
-                "  {reference}  {amount}  did not reach {payee}, and is in {account} of tenant {tenant}"
-            ));
-        }
+        lines.extend(self.stranded.iter().map(Stranded::line));
         lines.extend(self.unbookable.iter().map(|why| format!("  cannot be booked: {why}")));
-        if self.open && self.was_waiting && !self.fenced {
+        if self.open && !self.booked {
+            lines.push("  its lost payments are not booked; run `paycore repayment recover` when the adapter answers".to_owned());
+        }
+        if self.open && self.was_unbooked && !self.fenced {
             lines.push(
                 "  the adapter has not fenced the old cluster, so keep that stopped".to_owned(),
             );
@@ -148,14 +170,14 @@ impl Show for Report {
 pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let client = context.connect().await?;
-        let waiting = client.waiting_banks().await?;
-        let names = args.bank.clone().map_or_else(|| waiting.clone(), |bank| vec![bank]);
+        let unbooked = client.recovery_status().await?.unbooked_banks;
+        let names = args.bank.clone().map_or_else(|| unbooked.clone(), |bank| vec![bank]);
         let fenced = match args.bank.as_ref().zip(args.open_anyway.as_ref()) {
             Some((bank, reason)) => client.open_cards_anyway(bank, reason).await?.is_fenced,
             None => false,
         };
         let start = |bank: String| Bank {
-            was_waiting: waiting.contains(&bank),
+            was_unbooked: unbooked.contains(&bank),
             next: args.open_anyway.is_none().then(String::new),
             bank,
             fenced,
@@ -163,8 +185,12 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
         };
         let mut banks: Vec<Bank> = names.into_iter().map(start).collect();
         let failure = book_all(&mut banks, &client).await;
-        let waiting = client.waiting_banks().await?;
-        banks.iter_mut().for_each(|bank| bank.open = !waiting.contains(&bank.bank));
+        let status = client.recovery_status().await?;
+        let waiting = status.waiting_banks;
+        for bank in &mut banks {
+            bank.open = !waiting.contains(&bank.bank);
+            bank.booked = !status.unbooked_banks.contains(&bank.bank);
+        }
         let failure = failure.or_else(|| banks.iter().find_map(Bank::unfinished));
         context.screen().show(&Report { banks, waiting })?;
         failure.map_or(Ok(()), Err)

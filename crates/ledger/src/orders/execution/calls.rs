@@ -15,6 +15,7 @@ use crate::orders::product::{Input, Present, Products, Trigger};
 use crate::orders::step::{Effect, Step};
 use crate::protocol::batch::{Command, KeyReceipt, Request};
 use crate::protocol::child::Parent;
+use crate::protocol::message::MessageKind;
 use crate::protocol::outcome::Posted;
 use crate::protocol::rejection::Rejection;
 use crate::treasury::assets;
@@ -121,6 +122,16 @@ impl Ledger {
             command.is_denial()
                 && command.operation() == Operation::Act
                 && self.directory.card_gates().any(is_shut)
+        }
+    }
+
+    /// Sends the bank payment of a replayed action an empty message from itself. A client repeats its calls in order, so what a
+    /// recovered payment waits for has just been created again.
+    #[cold]
+    pub(crate) fn wake_bank_payment(&mut self, subject: OrderId, posted: Posted) {
+        let id = posted.made(AccountKind::Repayment, subject.slot());
+        if let Some(payment) = self.orders.get(&id).cloned() {
+            self.send_message(&payment, id, MessageKind::Sent, &[]);
         }
     }
 

@@ -27,15 +27,15 @@ fn connect(cluster: &Cluster) -> Bank {
 impl Customers {
     fn open(site: &Site, count: usize) -> Self {
         let sdk = connect(&site.old);
-        let open = |number| {
-            site.open(&format!("acc_n{number}"), VISA);
+        let sign_up = |number| {
+            super::open(&site.old, &format!("acc_n{number}"), VISA);
             let shown = site.old.json(&format!("balance acc_n{number} --tenant 7"));
             let account: AccountId = shown["account"].as_str().unwrap().parse().unwrap();
             let customer =
                 sdk.runtime.block_on(sdk.client.customer(account, Freshness::Linearizable));
             (account, customer.unwrap().cards[0].id)
         };
-        let cards = (0..count).map(open).collect();
+        let cards = (0..count).map(sign_up).collect();
         Self { sdk, cards }
     }
 

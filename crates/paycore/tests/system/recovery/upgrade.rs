@@ -19,8 +19,8 @@ fn released_site(window_s: u32) -> Site {
 #[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn an_adapter_that_has_learnt_to_list_recovers_the_payments_of_the_last_release() {
     let mut site = released_site(3_600);
-    site.open("acc_lin", VISA);
-    site.open("acc_wang", "5555555555554444");
+    super::open(&site.old, "acc_lin", VISA);
+    super::open(&site.old, "acc_wang", "5555555555554444");
     site.back_up();
     let mut lost = keys("invoice-1").map(|key| top_up("acc_lin", "10.00", &key)).to_vec();
     lost.push(

@@ -232,6 +232,17 @@ impl Draft<'_> {
         }
     }
 
+    /// Repays from the wallet what a lost card repayment has put there. There is one try.
+    pub(super) fn collect_prepaid(&mut self) {
+        let (owed, (bill, number)) = (self.prepaid_debt(), self.body.autopay.last_retry);
+        if owed > 0 {
+            let number = number.saturating_add(1);
+            self.body.prepaid = self.body.prepaid.saturating_sub(owed);
+            self.body.autopay.last_retry = (bill, number);
+            self.collect_from(None, ActivityId::AutopayRetry(bill, number), owed);
+        }
+    }
+
     /// Asks the card, or else the wallet. Returns whether that made an activity.
     fn attempt(&mut self, id: ActivityId, bill: u32, owed: u64, card: Option<CardId>) -> bool {
         if self.is_autopay_paused() {

@@ -59,6 +59,10 @@ pub struct Body {
     pub(super) corrections: RecentCorrections,
     /// The pending activities that a restore had lost.
     pub(super) lost: Vec<ActivityId>,
+    /// When the last of them came back.
+    pub(super) recovered_at: Time,
+    /// What lost repayments have put into the wallet, because the debt that they paid was lost too.
+    pub(super) prepaid: u64,
 }
 
 /// Whether a bill was paid on time.
@@ -95,6 +99,8 @@ impl Body {
             has_restored_debt: false,
             corrections: RecentCorrections::default(),
             lost: Vec::new(),
+            recovered_at: Time(0),
+            prepaid: 0,
         }
     }
 

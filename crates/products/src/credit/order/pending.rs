@@ -181,6 +181,8 @@ impl Draft<'_> {
         while let Some(place) = self.next_to_book() {
             let pending = self.body.pending.remove(place);
             let Pending { activity, .. } = pending;
+            let was_lost = self.body.lost.contains(&activity.id);
+            let owed = self.body.line.receivables().total();
             self.body.lost.retain(|lost| *lost != activity.id);
             // On failure the money stays in credit clearing, where the audit shows it.
             let Ok(outcome) = self.outcome_of(&pending) else { continue };
@@ -190,7 +192,9 @@ impl Draft<'_> {
             }
             let route = if activity.card.is_some() { Route::Direct } else { Route::Cleared };
             self.complete(activity, outcome, route);
-            if activity.kind == ActivityKind::Purchase {
+            if was_lost && activity.kind == ActivityKind::Repayment {
+                self.note_prepaid(activity.amount, owed);
+            } else if activity.kind == ActivityKind::Purchase {
                 self.effects.push(Effect::CountPayment(self.body.account));
             } else if activity.kind == ActivityKind::Draw && activity.card.is_some() {
                 self.note_card_cash(activity.amount);

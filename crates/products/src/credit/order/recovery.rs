@@ -15,9 +15,13 @@ use crate::event::credit::{ActivityId, ActivityKind};
 use crate::loan::line::Operation;
 use crate::message::recovery::ToPayment;
 use crate::model::calendar::BusinessDate;
+use crate::model::pause::look_after;
 
 /// The pending activities that a line takes with its lost ones. It bounds the body; further payments are booked to the wallet.
 const WITH_LOST_MAX: usize = 48;
+
+/// How long clients have to repeat the purchases and draws that a lost repayment has paid for.
+const PREPAID_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 
 impl Pending {
     /// What its bank payment keeps. It begins with the activity's id, which is all that the result needs.
@@ -49,6 +53,10 @@ impl Draft<'_> {
             pending.hold = hold;
             body.pending.push(pending);
             body.lost.push(activity.id);
+            if body.recovered_at.plus_ms(PREPAID_MS) <= self.now {
+                body.prepaid = 0;
+            }
+            body.recovered_at = self.now;
         } else {
             return Err(Rejection::TooManyPending);
         }
@@ -57,6 +65,23 @@ impl Draft<'_> {
         }
         self.effects.push(ToPayment::Continue.to(payment));
         Ok(())
+    }
+
+    /// Notes what a lost repayment has not paid off. The debt was this much before it.
+    pub(super) fn note_prepaid(&mut self, amount: u64, owed_before: u64) {
+        let body = &mut self.body;
+        let repaid = owed_before.saturating_sub(body.line.receivables().total());
+        body.prepaid = body.prepaid.saturating_add(amount.saturating_sub(repaid));
+    }
+
+    /// The debt that has come back since, and that the wallet has a lost repayment for.
+    pub(super) fn prepaid_debt(&self) -> u64 {
+        let body = &self.body;
+        let is_due = body.prepaid > 0
+            && body.pending.is_empty()
+            && self.now < body.recovered_at.plus_ms(PREPAID_MS)
+            && !self.is_gate_shut();
+        if is_due { body.prepaid.min(body.line.receivables().total()) } else { 0 }
     }
 
     fn lost_repayments(&self) -> impl Iterator<Item = &Pending> {
@@ -102,10 +127,15 @@ impl Draft<'_> {
     pub(super) fn after_pause(&self, deadline: Time) -> Time {
         let Some(pause) = self.pause else { return deadline };
         if pause.is_shut {
-            return if self.body.lost.is_empty() { deadline.max(pause.until) } else { pause.until };
+            return if self.body.lost.is_empty() {
+                deadline.max(pause.until)
+            } else {
+                look_after(self.body.recovered_at, self.now)
+            };
         }
-        let has_work =
-            self.next_try().is_some() || self.body.pending.iter().any(Pending::is_unsent);
+        let has_work = self.prepaid_debt() > 0
+            || self.next_try().is_some()
+            || self.body.pending.iter().any(Pending::is_unsent);
         let is_held =
             pause.date < self.today() && pause.date <= self.body.line.today() && !has_work;
         if is_held { deadline.max(pause.until) } else { deadline }

@@ -32,6 +32,8 @@ impl Encode for Body {
             encode_numbered(9, &self.corrections, encoder)?;
             encode_numbered(10, &self.line.unlisted_purchases, encoder)?;
             encode_numbered(11, &self.lost, encoder)?;
+            encode_numbered(12, &self.recovered_at, encoder)?;
+            encode_numbered(13, &self.prepaid, encoder)?;
         }
         Ok(())
     }
@@ -77,6 +79,8 @@ impl<C> Decode<C> for Body {
             body.corrections = decode_numbered(9, decoder)?;
             body.line.unlisted_purchases = decode_numbered(10, decoder)?;
             body.lost = decode_numbered(11, decoder)?;
+            body.recovered_at = decode_numbered(12, decoder)?;
+            body.prepaid = decode_numbered(13, decoder)?;
         }
         Ok(body)
     }

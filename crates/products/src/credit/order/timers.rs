@@ -21,6 +21,7 @@ impl Draft<'_> {
 
     /// Moves to the next timer or towards today. Returns whether anything was due.
     pub(super) fn advance(&mut self) -> bool {
+        self.collect_prepaid();
         self.book_confirmed();
         if self.retry_autopay() {
             return true;
@@ -41,7 +42,7 @@ impl Draft<'_> {
 
     pub(super) fn deadline(&self) -> Option<Time> {
         let (line, all) = (&self.body.line, self.body.pending.iter());
-        if all.clone().any(Pending::is_unsent) {
+        if all.clone().any(Pending::is_unsent) || self.prepaid_debt() > 0 {
             return Some(self.now);
         }
         let stops = all.filter(|pending| pending.stops_clock(self.now));

@@ -8,7 +8,7 @@ use products::service_order;
 use super::bank::Mood;
 use super::town::{
     BILL, BORROWER, Call, DRAWER, OPENING, POOR, SHOP, SHOPPER, Sent, Town, UNIT, midnight,
-    service_order_id,
+    newcomer, service_order_id,
 };
 use super::{DAY_MS, HOUR_MS, MINUTE_MS};
 
@@ -85,7 +85,7 @@ fn a_retry_waits_for_the_gate_and_then_replays_with_the_money_where_it_was() {
         town.wait(HOUR_MS);
         assert_eq!(town.send(&sent), None, "{call:?}");
         town.recover();
-        town.wait(HOUR_MS);
+        town.wait(5_000);
         let again = town.send(&sent).unwrap().unwrap();
         // Only its first request names the repayment.
         assert!(again == first || call == Call::RepaymentOfUnboundCard, "{call:?}");
@@ -227,13 +227,75 @@ fn a_closed_wallet_cannot_claim_a_refund_that_has_reached_its_card() {
     assert_eq!(town.live.order(closure).unwrap().balance, OPENING);
 }
 
+impl Town {
+    /// What the command would say of the first payment: its target, and whether it waits for that.
+    fn stranded(&self) -> Option<(String, bool)> {
+        let payment = self.live.order(self.banks.rows[0].order()).unwrap();
+        let said = wire::convert::stranded_payment(&payment, ledger::Time(0))?;
+        Some((said.target.split('/').next()?.to_owned(), said.wait_end_time.is_some()))
+    }
+}
+
 #[test]
-fn a_payment_whose_charge_is_lost_too_is_reported() {
-    let (mut town, ..) = Town::having_lost(LEVEL_MAX, Call::PaymentOfCharge);
+fn a_payment_waits_for_its_charge_and_pays_it_when_its_call_is_repeated() {
+    let (mut town, sent, first) = Town::having_lost(LEVEL_MAX, Call::PaymentOfCharge);
     town.recover();
-    let payment = town.live.order(town.banks.rows[0].order()).unwrap();
-    assert!(wire::convert::kept_payment(&payment).unwrap().payee.starts_with("charges/"));
-    assert_eq!(town.gain(SHOPPER), AMOUNT.cast_signed());
+    town.wait(5 * HOUR_MS);
+    assert_eq!(town.stranded(), Some(("charges".to_owned(), true)));
+    assert_eq!(town.send(&sent), first);
+    assert_eq!((town.stranded(), town.gain(SHOPPER)), (None, 0));
+    town.refund(LOST, AMOUNT);
+    assert_eq!([Bank::Payers, Bank::Cards].map(|side| town.banks.sum(side)), [AMOUNT; 2]);
+}
+
+#[test]
+fn a_payment_whose_charge_never_returns_stays_in_the_wallet_less_its_refunds() {
+    for refunded in [0, 5_000, AMOUNT] {
+        let mut town = Town::new(LEVEL_MAX);
+        town.lose(|town| {
+            town.call(Call::PaymentOfCharge, LOST).unwrap().unwrap();
+            (refunded > 0).then(|| town.refund(LOST, refunded))
+        });
+        town.recover();
+        town.wait(DAY_MS + HOUR_MS);
+        assert_eq!(town.stranded(), (refunded < AMOUNT).then(|| ("charges".to_owned(), false)));
+        assert_eq!(
+            (town.gain(SHOPPER), town.suspense()),
+            ((AMOUNT - refunded).cast_signed(), [0, 0])
+        );
+    }
+}
+
+#[test]
+fn a_new_customers_payments_are_booked_when_the_wallet_and_the_line_are_back() {
+    for call in [Call::NewWallet, Call::NewLine] {
+        let mut town = Town::new(LEVEL_MAX);
+        let (sent, account) = (town.new_call(call, LOST), newcomer(LOST));
+        let books = |town: &Town| {
+            let owed = (call == Call::NewLine).then(|| town.owed(account).principal);
+            (town.balance(account), owed, town.banks.rows.len())
+        };
+        let before = town.lose(|town| (town.send(&sent), books(town)));
+        town.recover();
+        town.wait(5 * HOUR_MS);
+        assert_eq!(town.stranded(), Some(("accounts".to_owned(), true)));
+        assert_eq!((town.send(&sent), books(&town)), before, "{call:?}");
+        assert_eq!((town.suspense(), town.live.total(AccountKind::Unclaimed)), ([0, 0], 0));
+    }
+}
+
+#[test]
+fn a_repayment_whose_debt_was_lost_too_pays_that_when_it_is_repeated() {
+    let mut town = Town::new(LEVEL_MAX);
+    town.lose(|town| (town.draw(AMOUNT), town.repay(AMOUNT)));
+    town.wait(9 * HOUR_MS);
+    town.recover();
+    town.wait(5_000);
+    assert_eq!(town.balance(DRAWER), AMOUNT);
+    for owed in [0, AMOUNT] {
+        town.draw(AMOUNT);
+        assert_eq!((town.owed(DRAWER).total(), town.balance(DRAWER)), (owed, AMOUNT + owed));
+    }
 }
 
 #[test]

@@ -13,7 +13,9 @@ use strum::VariantArray;
 
 use super::bank::{BANKS, Mood, RELIABLE, Row};
 use super::cluster::Cluster;
-use super::town::{AUTOPAY, BILL, BORROWER, Call, DRAWER, POOR, Sent, Town, UNIT, midnight};
+use super::town::{
+    AUTOPAY, BILL, BORROWER, Call, DRAWER, LEAVER, SHOPPER, Sent, Town, UNIT, midnight,
+};
 use super::{DAY_MS, HOUR_MS, MINUTE_MS};
 use crate::sample::Dice;
 
@@ -230,7 +232,9 @@ impl History {
     pub(super) fn check_customers(&self) -> Result<(), Fault> {
         let Town { live, banks } = &self.town;
         let cases = banks.paid(Bank::Cards).filter_map(|row| live.order(clearing_id(row.order())));
-        let of_poor = cases.filter(|case| repayment::Body::of(case).terms.account == POOR);
+        // These have their money in every backup.
+        let rich = [SHOPPER, BORROWER, DRAWER, LEAVER];
+        let of_poor = cases.filter(|case| !rich.contains(&repayment::Body::of(case).terms.account));
         let lacked = of_poor.filter_map(|case| uncollected(&case)).map(|it| it.minor()).sum();
         let held = [AccountKind::Suspense, AccountKind::Late].map(|kind| live.total(kind));
         ensure(held == [0, lacked], || format!("suspense has {held:?}, but {lacked} was short"))?;

@@ -75,6 +75,10 @@ pub(super) enum Call {
     CreditRepayment,
     CreditDraw,
     Closure,
+    /// A new customer tops up, and withdraws most of it.
+    NewWallet,
+    /// A new customer draws to a card.
+    NewLine,
 }
 
 pub(super) struct Town {
@@ -193,6 +197,7 @@ impl Call {
                 vec![on_line(DRAWER, &draw)]
             }
             Self::Closure => closure(),
+            Self::NewWallet | Self::NewLine => new_customer(number, self == Self::NewLine),
         }
     }
 }
@@ -233,6 +238,45 @@ fn service_order(number: u64, is_pay_later: bool) -> Vec<Command> {
     std::iter::once(make(order, terms.encode())).chain(acts).collect()
 }
 
+pub(super) fn newcomer(number: u64) -> AccountId {
+    AccountId::from_u128(SHOPPER.to_u128() | u128::from(number) << 16)
+}
+
+/// Opens a wallet with cards.
+fn signing_up(account: AccountId, opening: u64, cards: u64) -> Vec<Command> {
+    let (kind, opening) = (AccountKind::Wallet, Amount::from_minor(opening).ok());
+    let mut commands = vec![Command::Open { account, currency: CNY, kind, opening }];
+    if cards > 0 {
+        let record = customer::wallet::record_id(TENANT, account);
+        let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
+        commands.push(make(record, customer::Terms { account }.encode()));
+        commands.push(tell(account, &customer::Action::Attest(identity, None, born())));
+    }
+    let bind = |id| tell(account, &customer::Action::Bind(card(account, id)));
+    commands.into_iter().chain((1..=cards).map(bind)).collect()
+}
+
+fn new_line(account: AccountId) -> Command {
+    let (product, decision) = (PAY_LATER.to_owned(), "D-1".to_owned());
+    let terms = credit::Terms { account, product, bill_day: 1, decision, limit: 500 * UNIT };
+    make(line(account), terms.encode())
+}
+
+fn new_customer(number: u64, borrows: bool) -> Vec<Command> {
+    let (account, amount) = (newcomer(number), minor(number * UNIT));
+    let moves = |kind, amount| {
+        let wanted = Wanted { kind, card: DEBITED, from: None, amount, currency: CNY };
+        tell(account, &customer::Action::Move(wanted))
+    };
+    let uses = if borrows {
+        let draw = credit::Action::Draw { amount, card: Some(DEBITED), plan: None };
+        [new_line(account), on_line(account, &draw)]
+    } else {
+        [moves(Kind::TopUp, minor(number * UNIT + 500)), moves(Kind::Withdrawal, amount)]
+    };
+    signing_up(account, 0, 2).into_iter().chain(uses).collect()
+}
+
 fn closure() -> Vec<Command> {
     let (account, order) = (LEAVER, Wallet { tenant: TENANT, account: LEAVER }.closure());
     let to_card = Some(CardPayout { card: DEBITED, amount: minor(100 * UNIT), currency: CNY });
@@ -252,12 +296,8 @@ impl Town {
         town.open(DRAWER, 0, 2);
         town.open(LEAVER, 100 * UNIT, 2);
         town.open_service();
-        for account in [BORROWER, DRAWER] {
-            let (product, decision) = (PAY_LATER.to_owned(), "D-1".to_owned());
-            let terms =
-                credit::Terms { account, product, bill_day: 1, decision, limit: 500 * UNIT };
-            town.must(TENANT, make(line(account), terms.encode()));
-        }
+        town.must(TENANT, new_line(BORROWER));
+        town.must(TENANT, new_line(DRAWER));
         let (amount, way) = (minor(BILL), Way::Online);
         let purchase =
             Purchase { payee: SHOP, amount, plan: None, way, is_confirmed: false, until: None };
@@ -269,18 +309,19 @@ impl Town {
     }
 
     fn open(&mut self, account: AccountId, opening: u64, cards: u64) {
-        let (kind, opening) = (AccountKind::Wallet, Amount::from_minor(opening).ok());
-        self.must(TENANT, Command::Open { account, currency: CNY, kind, opening });
-        if cards == 0 {
-            return;
-        }
-        let record = customer::wallet::record_id(TENANT, account);
-        self.must(TENANT, make(record, customer::Terms { account }.encode()));
-        let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
-        self.must(TENANT, tell(account, &customer::Action::Attest(identity, None, born())));
-        for id in 1..=cards {
-            self.must(TENANT, tell(account, &customer::Action::Bind(card(account, id))));
-        }
+        signing_up(account, opening, cards).into_iter().for_each(|it| self.must(TENANT, it));
+    }
+
+    /// The drawer takes credit to the wallet.
+    pub(super) fn draw(&mut self, units: u64) {
+        let draw = credit::Action::Draw { amount: minor(units), card: None, plan: None };
+        self.must(TENANT, on_line(DRAWER, &draw));
+    }
+
+    /// The drawer repays by card.
+    pub(super) fn repay(&mut self, units: u64) {
+        let (amount, card, allocation) = (minor(units), Some(DEBITED), Allocation::OldestFirst);
+        self.must(TENANT, on_line(DRAWER, &credit::Action::Repay { amount, card, allocation }));
     }
 
     fn open_service(&mut self) {

@@ -1,0 +1,83 @@
+//! A [recovered](super::recovery) payment whose wallet, credit line or payee the restore has lost too.
+//!
+//! Clients create those again, but only after the recovery. So the payment waits for them, for a day. It tries again from time to
+//! time, and at once when its own call is replayed. Until it has its wallet or line, it books nothing. While it waits for a payee, its
+//! money is in the wallet, which cannot pay that payee in another way.
+//!
+//! After that day it takes the way that is left: unclaimed funds or suspense without a wallet, and the wallet without a line or payee.
+
+use ledger::{AccountId, OrderId, Present, Rejection, Step, Time};
+
+use super::order::{Body, DAY_MS};
+use crate::event::repayment::{Kind, State};
+use crate::model::pause::look_after;
+
+const PATIENCE_MS: u64 = DAY_MS;
+
+/// A try at another shard's payee shows in the wallet's statement. So the delay starts at this, and doubles.
+const FIRST_TRY_MS: u64 = 60 * 1_000;
+
+/// What a recovered payment waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Awaited {
+    Wallet,
+    Line(OrderId),
+    Payee(AccountId),
+}
+
+impl Body {
+    /// What it waits for, and until when.
+    #[must_use]
+    pub fn awaited(&self) -> Option<(Awaited, Time)> {
+        let awaited = match self.course.map(|course| course.state()) {
+            None => self.terms.lender().map_or(Awaited::Wallet, Awaited::Line),
+            Some(State::UnderWay | State::Paying) => Awaited::Payee(self.terms.payee?),
+            Some(State::Funding | State::NotFunded | State::Done | State::Refunded) => return None,
+        };
+        self.recovery.is_orphan.then(|| (awaited, self.patience_ends()))
+    }
+
+    const fn patience_ends(&self) -> Time {
+        self.recovery.at.plus_ms(PATIENCE_MS)
+    }
+
+    /// Whether it may wait for what has answered with this rejection.
+    pub(super) fn may_await(&self, why: Rejection, now: Time) -> bool {
+        matches!(why, Rejection::OrderNotFound | Rejection::AccountNotFound)
+            && self.recovery.is_lost
+            && now < self.patience_ends()
+    }
+}
+
+/// Whether a payment that has not begun must wait for its wallet. A debit also waits for the end of a freeze, which may be lost too.
+/// A payout that has waited goes on to wait for its money. A refund never waits, or the merchant's repeat could overtake it.
+pub(super) fn awaits_wallet(body: &Body, present: Present<'_>, drawable: u64) -> bool {
+    let Body { terms, recovery, .. } = body;
+    let is_ready = present.account(terms.account).is_some_and(|wallet| match terms.from {
+        Some(_) => !wallet.freezes.stops_debit(),
+        None => !recovery.is_orphan || terms.whole().is_ok_and(|it| it.minor() <= drawable),
+    });
+    !is_ready
+        && terms.kind != Kind::Refund
+        && terms.lender().is_none()
+        && present.now < body.patience_ends()
+}
+
+/// The step of a payment that waits for its wallet or its line.
+pub(super) fn wait(mut body: Body, now: Time) -> Step {
+    body.recovery.is_orphan = true;
+    body.step(look_after(body.recovery.at, now).min(body.patience_ends()))
+}
+
+/// The step of a payment that its payee has refused, if it may wait for that payee.
+pub(super) fn await_payee(body: &Body, why: Rejection, now: Time) -> Option<Step> {
+    let is_forwarding = |state| matches!(state, State::UnderWay | State::Paying);
+    let course = body.course.filter(|course| is_forwarding(course.state()))?;
+    if !body.may_await(why, now) {
+        return None;
+    }
+    let mut body = Body { course: Some(course.unpaid()), ..body.clone() };
+    body.recovery.is_orphan = true;
+    let delay_ms = now.0.saturating_sub(body.recovery.at.0).max(FIRST_TRY_MS);
+    Some(body.step(now.plus_ms(delay_ms).min(body.patience_ends())))
+}
