@@ -244,7 +244,7 @@ impl Beginning<'_> {
             self.replace_nodes(&mut ledger);
         } else {
             // A raise sends messages to some orders, and must know their products.
-            if ledger.directory().level() < self.meta.directory().level() {
+            if !ledger.directory().has(Raise::RULES) {
                 ledger = ledger.with_products(self.config.products);
             }
             ledger.adopt_directory(&self.meta);
