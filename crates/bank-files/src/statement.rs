@@ -64,6 +64,8 @@ pub struct Entry {
     pub other_references: Vec<String>,
     pub party: String,
     pub party_account: String,
+    /// The other party acts for somebody else, so its account says nothing about whose money this is.
+    pub is_on_behalf: bool,
     /// The account that the sender addressed, which may be a virtual one.
     pub own_account: String,
     pub text: String,

@@ -20,7 +20,7 @@ const SHARED_BYTES_MAX: usize = 2_000;
 const SHARED_REFERENCES_MAX: usize = 8;
 
 /// Reads a `Rpt`, `Stmt` or `Ntfctn`. `None` if it has neither balances nor entries.
-pub(super) fn read(report: Element<'_>) -> Result<Option<Statement>, Fault> {
+pub(super) fn read(report: Element<'_>, is_test: bool) -> Result<Option<Statement>, Fault> {
     let format = match report.name() {
         "Rpt" => Format::Camt052,
         "Stmt" => Format::Camt053,
@@ -55,6 +55,12 @@ pub(super) fn read(report: Element<'_>) -> Result<Option<Statement>, Fault> {
         read_balances(report, &mut statement)?;
     }
     check_summary(report, &statement)?;
+    // The chain of balances recognises a statement's copy.
+    let is_copy = statement.is_notification() && report.find("CpyDplctInd").is_some();
+    for whole in statement.entries.iter_mut().filter(|_| is_test || is_copy) {
+        whole.contradiction = Some("the bank has marked its file as a test or a copy");
+        whole.parts.iter_mut().for_each(|it| it.contradiction = whole.contradiction);
+    }
     Ok(Some(statement))
 }
 
@@ -137,8 +143,13 @@ fn entry(element: Element<'_>, currency: Currency) -> Result<Entry, Fault> {
         let own = own_amount(*only, currency).filter(|it| *it != 0);
         let is_other_way =
             only.find("CdtDbtInd").map(sign).transpose()? == Some(-whole.amount.signum());
-        if is_other_way || own.is_some_and(|own| !has_amount(&whole, own)) {
+        let remitted = only.all("RmtInf/Strd/RfrdDocAmt/RmtdAmt").into_iter();
+        let remitted: i128 = remitted.filter_map(|it| amount(it, currency).ok()).sum();
+        let is_wrong = |own: i128| own != 0 && !has_amount(&whole, own);
+        if is_other_way || own.is_some_and(is_wrong) || is_wrong(remitted) {
             whole.contradiction = Some("its amount differs from that of its payment");
+        } else if own.is_none() && count == 0 && whole.amount > 0 && has_amounts(*only) {
+            whole.contradiction = Some("its payment has no amount in this currency to compare");
         }
         if own.map_or(count == 1 || !is_sum, |own| {
             own > whole.amount.abs() || has_amount(&whole, own)
@@ -196,10 +207,13 @@ const fn has_amount(entry: &Entry, unsigned: i128) -> bool {
     unsigned == entry.amount.abs() || unsigned == (entry.amount - entry.charges).abs()
 }
 
+fn has_amounts(detail: Element<'_>) -> bool {
+    detail.find("Amt").or_else(|| detail.find("AmtDtls")).is_some()
+}
+
 fn own_amount(detail: Element<'_>, currency: Currency) -> Option<i128> {
-    let amounts = ["Amt", "AmtDtls/TxAmt/Amt", "AmtDtls/InstdAmt/Amt"]
-        .into_iter()
-        .filter_map(|path| detail.find(path));
+    let paths = ["Amt", "AmtDtls/TxAmt/Amt", "AmtDtls/CntrValAmt/Amt", "AmtDtls/InstdAmt/Amt"];
+    let amounts = paths.into_iter().filter_map(|path| detail.find(path));
     amounts.map(|it| amount(it, currency)).find_map(Result::ok)
 }
 
@@ -228,7 +242,7 @@ fn with_details(mut entry: Entry, detail: Element<'_>) -> Entry {
         ["RmtInf/Strd/CdtrRefInf/Ref", "Refs/InstrId", "Refs/MsgId", "Refs/PmtInfId", DOCUMENT];
     entry.other_references.extend(references(detail, &others));
     read_codes(&mut entry, detail);
-    if entry.nature == Nature::Batch && detail.find("Amt").or(detail.find("AmtDtls")).is_some() {
+    if entry.nature == Nature::Batch && has_amounts(detail) {
         entry.nature = Nature::Unspecified;
     }
     // A return usually keeps the roles of the original payment.
@@ -240,6 +254,12 @@ fn with_details(mut entry: Entry, detail: Element<'_>) -> Entry {
         entry.party = text(role, &["Nm", "Pty/Nm"]);
         entry.party_account = squeeze(&text(&format!("{role}Acct"), ACCOUNT));
         entry.own_account = squeeze(&text(&format!("{own_role}Acct"), ACCOUNT));
+        let ultimate = text(&format!("Ultmt{role}"), &["Nm", "Pty/Nm"]);
+        entry.is_on_behalf = !ultimate.is_empty() && squeeze(&ultimate) != squeeze(&entry.party);
+    }
+    let quoted = references(detail, &["RmtInf/Strd/CdtrRefInf/Ref"]);
+    if entry.amount > 0 && quoted.iter().any(|it| Some(it) != quoted.first()) {
+        entry.contradiction = Some("it pays several references");
     }
     // On its way to us, a payment gets the first of the other references from the banks.
     let own = if entry.amount < 0 { &others[1..] } else { &others[3..] };

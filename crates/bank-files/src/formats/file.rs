@@ -84,12 +84,18 @@ fn unknown_format(line: u64) -> Fault {
 fn read_xml(text: &str) -> Result<Content, Fault> {
     let mut content = Content::default();
     for xml in Xml::parse_all(text)? {
-        let mut is_known = false;
+        let (mut is_known, mut is_test) = (false, false);
         // Some banks put the documents into an envelope.
         for element in xml.elements() {
             match element.name() {
-                "Stmt" | "Rpt" | "Ntfctn" => content.statements.extend(camt::read(element)?),
+                "Stmt" | "Rpt" | "Ntfctn" => {
+                    content.statements.extend(camt::read(element, is_test)?);
+                }
                 "CstmrPmtStsRpt" => content.statuses.push(pain002::read(element)?),
+                "GrpHdr" => {
+                    is_test = element.text(&["AddtlInf"]).rsplit('/').next() == Some("TEST");
+                    continue;
+                }
                 _ => continue,
             }
             is_known = true;

@@ -260,6 +260,7 @@ fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
         rest.split(['/', '\n']).next()
     };
     entry.is_return |= text.contains("/RTRN/");
+    entry.is_on_behalf |= text.contains("/ULTD/") || text.contains("ABWA+");
     if let Some(quoted) = after(["/EREF/", "EREF+"]) {
         entry.quoted_reference = reference(quoted);
         entry.other_references.push(reference(quoted));

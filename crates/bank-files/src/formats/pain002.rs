@@ -158,15 +158,27 @@ pub(super) fn read(report: Element<'_>) -> Result<StatusReport, Fault> {
             payments.push(block);
         }
     }
-    let counts = blocks.iter().chain([&group]).flat_map(|it| it.all("NbOfTxsPerSts"));
-    let rejected = counts.filter(|it| it.text(&["DtldSts"]) == "RJCT");
-    let rejected = rejected.map(|it| it.text(&["DtldNbOfTxs"]).parse().unwrap_or(usize::MAX)).max();
-    let listed = payments.iter().filter(|it| it.code == "RJCT").count();
+    let mut totals = Vec::from_iter(group.text(&["OrgnlNbOfTxs"]).parse::<usize>().ok());
+    for level in blocks.iter().chain([&group]) {
+        let counts = level.all("NbOfTxsPerSts");
+        let count = |it: &Element<'_>| it.text(&["DtldNbOfTxs"]).parse().unwrap_or(usize::MAX);
+        // The order's status holds for the payments that are not named only if no count says otherwise.
+        let is_disputed = counts.iter().any(|it| {
+            let own = Status { code: it.text(&["DtldSts"]), ..Status::default() };
+            let is_harmless = order.verdict() == Verdict::Pending
+                && matches!(own.verdict(), Verdict::Pending | Verdict::Settled);
+            let named = payments.iter().filter(|it| it.code == own.code).count();
+            own.code != order.code && !is_harmless && count(it) > named
+        });
+        order.is_contradicted |= is_disputed;
+        if blocks.len() <= 1 && !counts.is_empty() {
+            totals.push(counts.iter().map(count).fold(0, usize::saturating_add));
+        }
+    }
     let is_explained = payments.iter().any(|it| !it.is_acceptance() && it.code != "RCVC");
-    order.is_contradicted |=
-        order.is_mixed() && !is_explained || order.code != "RJCT" && rejected > Some(listed);
+    order.is_contradicted |= order.is_mixed() && !is_explained;
     order.reference = group.need("OrgnlMsgId")?.content();
     let created = Day::parse(&report.text(&["GrpHdr/CreDtTm"])).ok();
-    let count = group.text(&["OrgnlNbOfTxs"]).parse().ok();
+    let count = totals.into_iter().min();
     Ok(StatusReport { created, order, payments, count })
 }

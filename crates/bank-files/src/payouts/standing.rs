@@ -9,6 +9,7 @@ use crate::cluster::{Command, Hold, Outcome};
 use crate::day::Day;
 use crate::formats::Verdict;
 use crate::mirror::{Mirror, damaged, each};
+use crate::text::squeeze;
 
 /// A payout, and where it stands.
 #[derive(Debug)]
@@ -17,6 +18,8 @@ pub(crate) struct Standing {
     hold: Hold,
     /// `None` once the payer is erased.
     pub(crate) payee: Option<Party>,
+    /// The letters and digits of its memo and its payee's reference.
+    pub(crate) remittance: String,
     /// The first day on which the bank can have paid it, and the day on which it should.
     pub(crate) earliest: Day,
     pub(crate) due: Day,
@@ -112,13 +115,18 @@ impl Standing {
     ) -> Result<Self, Failure> {
         let created = Day::parse(&order.created).map_err(|_| damaged(&payout.order))?;
         let hold = mirror.cluster.hold(&payout.hold).await?;
+        let details = payout.terms.details(&hold);
         let query = match hold.state {
             HoldState::Active => mirror.get(&query_name(&payout.reference)).await?,
             _ => None,
         };
         Ok(Self {
             query,
-            payee: payout.terms.details(&hold).map(|it| it.payee),
+            remittance: details
+                .iter()
+                .map(|it| squeeze(&it.reference) + &squeeze(&it.memo))
+                .collect(),
+            payee: details.map(|it| it.payee),
             // The time of creation is in UTC, and the bank's day may be the one before.
             earliest: order.date.min(created.plus(-1)),
             due: order.date.max(created),

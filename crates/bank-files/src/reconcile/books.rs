@@ -82,8 +82,11 @@ pub(super) fn notified(known: &Known) -> Vec<Item<'_>> {
 fn concerned(known: &Known, descriptions: &Descriptions<'_>) -> BTreeSet<String> {
     let entries: Vec<_> = known.open_items().filter_map(|it| descriptions.entry(it.id)).collect();
     // A closed order can still be returned, or debited although it was released.
-    let dates: BTreeSet<_> =
-        entries.iter().filter(|it| may_be_payout(it)).map(|it| it.date()).collect();
+    let dates: BTreeSet<_> = entries
+        .iter()
+        .filter(|it| it.amount > 0 || may_be_payout(it))
+        .map(|it| it.date())
+        .collect();
     let orders = known.orders.iter().filter(|(order, date)| {
         !known.closed.contains(*order)
             || dates.range(**date..=date.plus(RETURN_DAYS_MAX)).next().is_some()

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use client::AccountId;
+
 use super::identity::CANDIDATES_MAX;
 use super::plan::{Open, Planner, Verdict};
 use super::report::{Doubt, Kind};
@@ -151,15 +153,33 @@ pub(super) fn by_amount(planner: &mut Planner<'_>) {
 }
 
 /// Whether nothing rules out that the item pays or returns the payout.
-fn is_possible(Open { item, entry, .. }: &Open<'_>, it: &Standing) -> bool {
+fn is_possible(Open { item, entry, ruling }: &Open<'_>, it: &Standing) -> bool {
     let days = item.movement.days;
     let is_like = days.0 <= it.due.plus(RETURN_DAYS_MAX) && it.amount() == item.amount.abs();
+    let fits = is_like || !it.is_released() && it.amount() <= -item.amount;
     it.is_free_for(item.id, item.amount)
         && days.1 >= it.earliest
-        && (is_like || !it.is_released() && it.amount() <= -item.amount)
-        && entry.map_or(item.amount < 0, |entry| {
-            may_be_payout(entry) && (item.amount > 0 || !pays_another(entry, it))
+        && entry.map_or(fits && item.amount < 0, |entry| {
+            fits && may_be_payout(entry) && (item.amount > 0 || !pays_another(entry, it))
+                || may_come_back(entry, ruling.named(), it)
         })
+}
+
+/// Whether a credit that no code marks as a return may be one, and would go to another account than the payer's. What names
+/// that account may be the payout's own payee or memo.
+pub(super) fn may_come_back(entry: &Entry, named: Option<AccountId>, payout: &Standing) -> bool {
+    let is_from_payee = || {
+        !entry.party_account.is_empty() && payout.payee.is_some() && !pays_another(entry, payout)
+    };
+    let echoes_memo =
+        || entry.wording.references().iter().any(|it| payout.remittance.contains(&it.to_string()));
+    // Banks take their charges out of a return.
+    (payout.amount() / 2 + 1..=payout.amount()).contains(&entry.amount)
+        && !entry.is_return
+        && payout.returned_by.is_none()
+        && (payout.earliest..=payout.due.plus(RETURN_DAYS_MAX)).contains(&entry.date())
+        && (is_from_payee() || payout.remittance.contains("RF") && echoes_memo())
+        && named.is_none_or(|it| it.to_string() != payout.payout.terms.payer)
 }
 
 fn pays_another(entry: &Entry, payout: &Standing) -> bool {
@@ -168,7 +188,9 @@ fn pays_another(entry: &Entry, payout: &Standing) -> bool {
 
 /// The one payout, or the one order, that has the amount of an entry without a reference.
 fn only_fit<'a>(open: &Open<'_>, possible: &[&'a Standing]) -> Option<Vec<&'a Standing>> {
-    open.entry.filter(|it| it.end_to_end.is_empty() && it.quoted_reference.is_empty())?;
+    open.entry.filter(|it| {
+        may_be_payout(it) && it.end_to_end.is_empty() && it.quoted_reference.is_empty()
+    })?;
     let is_due =
         |it: &&Standing| if open.item.amount > 0 { !it.is_held() } else { !it.is_released() };
     let (mut orders, mut units) = (HashMap::<_, Vec<_>>::new(), Vec::new());

@@ -9,6 +9,7 @@ use client::AccountId;
 
 use super::batches;
 use super::books::{self, Books};
+use super::evidence::may_come_back;
 use super::identity::{CANDIDATES_MAX, Description, Descriptions};
 use super::plan::{Open, Planner, Verdict};
 use super::report::{Doubt, Kind};
@@ -39,8 +40,9 @@ pub(super) fn lend_details<'a>(
     for entry in &statement.entries {
         let Some(reference) = Mark::of_reference(&entry.bank_reference) else { continue };
         let alike = sums.get(&(entry.amount, Some(reference))).into_iter().flatten();
-        if let [(id, _)] =
-            alike.filter(|(_, days)| days.meet(entry.date().into())).collect::<Vec<_>>()[..]
+        if let [(id, _)] = alike
+            .filter(|(_, days)| days.widened(WEEKEND_DAYS).meet(entry.date().into()))
+            .collect::<Vec<_>>()[..]
         {
             batches::describe(
                 known,
@@ -78,12 +80,13 @@ pub(super) fn book_early<'a>(
     let (mut serials, mut waiting) = (HashMap::new(), 0);
     for (file, format, whole) in all {
         let batch = (!whole.parts.is_empty()).then(|| (whole.amount, Looks::of(whole, format)));
+        let is_known = batch.is_some_and(|(amount, it)| seen.has_mark(amount, it.bank_reference));
         for entry in payments(whole) {
             let (amount, date) = (entry.amount, entry.date());
             let looks = Looks::of(entry, format);
             let looks = Looks { is_single: looks.is_single || batch.is_some(), ..looks };
             let target = target(known, books, rules, entry).filter(|(_, account)| {
-                date <= today.plus(1) && !seen.may_have(amount, date, &looks, *account)
+                date <= today.plus(1) && !is_known && !seen.may_have(amount, date, &looks, *account)
             });
             let Some((target, account)) = target else {
                 waiting += usize::from(!seen.has(amount, &looks));
@@ -122,7 +125,10 @@ fn target(
     }
     let Ruling::Proven(account) = rules.ruling(entry) else { return None };
     let fits = match entry.amount {
-        1.. => !entry.is_return,
+        1.. => {
+            !entry.is_return
+                && !books.payouts.values().any(|it| may_come_back(entry, Some(account), it))
+        }
         0 => false,
         amount => entry.is_return && known.surplus(account, -amount) > 0,
     };
@@ -151,7 +157,12 @@ impl Seen {
         {
             let (date, account) = (it.movement.days.1, known.account_of(it.id));
             seen.add(it.amount, date, it.looks, account);
-            if it.looks.is_batch || !it.looks.is_single && account.is_none() {
+            let whole = match it.movement.origin {
+                Origin::Notification { batch: Some((_, looks)) } => looks,
+                _ => it.movement.looks,
+            };
+            seen.references.extend(whole.bank_reference.map(|mark| (it.amount.signum(), mark)));
+            if !it.looks.is_single {
                 let sum = seen.sums.entry(date).or_default();
                 *sum = it.amount.max(*sum);
             }
@@ -168,8 +179,12 @@ impl Seen {
         [looks.bank_reference, looks.reference, looks.print].into_iter().flatten()
     }
 
+    fn has_mark(&self, amount: i128, mark: Option<Mark>) -> bool {
+        mark.is_some_and(|it| self.references.contains(&(amount.signum(), it)))
+    }
+
     fn has(&self, amount: i128, looks: &Looks) -> bool {
-        Self::marks(looks).any(|it| self.references.contains(&(amount.signum(), it)))
+        Self::marks(looks).any(|it| self.has_mark(amount, Some(it)))
     }
 
     fn may_have(&self, amount: i128, date: Day, looks: &Looks, account: Option<AccountId>) -> bool {

@@ -227,7 +227,8 @@ impl<'a> Rules<'a> {
         let of_party = side.by_party.get(party).map_or(&[][..], Vec::as_slice);
         let (confirmed, paid) = if is_credit { self.senders.of(entry) } else { Default::default() };
         let vouched: BTreeSet<_> = of_party.iter().map(|it| it.0).chain(confirmed).collect();
-        found.confirmed = only(&vouched).filter(|own| paid.iter().all(|it| it == own));
+        found.confirmed =
+            only(&vouched).filter(|own| !entry.is_on_behalf && paid.iter().all(|it| it == own));
         let outright = of_party.iter().filter(|(_, rule)| rule.text.is_none()).map(|it| it.0);
         if found.confirmed.is_some() {
             found.proven.extend(outright);

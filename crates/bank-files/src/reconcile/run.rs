@@ -6,6 +6,7 @@ use app::exit::{self, Failure};
 
 use super::balance::Balance;
 use super::books::Books;
+use super::evidence::RETURN_DAYS_MAX;
 use super::findings::Lister;
 use super::identity::{Descriptions, identify};
 use super::plan::{Plan, Planner};
@@ -169,6 +170,11 @@ impl<'a> Run<'a> {
         loop {
             let mut books = self.read_books().await?;
             let named = entries.iter().copied().filter(|it| it.amount > 0).flat_map(references_in);
+            let first = entries.iter().map(|it| it.date()).min().unwrap_or(mirror.today());
+            let recent = self.register.known.orders.iter();
+            let recent = recent
+                .filter(|(order, date)| date.plus(RETURN_DAYS_MAX) >= first && !books.has(order));
+            let named: BTreeSet<_> = named.chain(recent.map(|(order, _)| order.clone())).collect();
             let named = each(named, async |it| Standing::read_all(mirror, &it).await).await?;
             books
                 .payouts

@@ -3,7 +3,7 @@
 use bank_files::Profile;
 use serde_json::Value;
 
-use super::account::{Account, id, invoice, status};
+use super::account::{Account, PAYEE, id, invoice, status};
 use super::bank::values;
 use super::files::{File, IBAN};
 use super::month::{self, Product};
@@ -143,6 +143,17 @@ fn what_is_not_understood_is_not_booked() {
         ("<Fmly>", "<Fmly><Cd>ICDT</Cd>", &["proposed"]),
         ("<Sts>", "<RvslInd>maybe</RvslInd><Sts>", &["proposed"]),
         ("<TxDtls>", "<TxDtls><Amt Ccy='EUR'>70</Amt>", &["proposed"]),
+        ("<TxDtls>", "<TxDtls><Amt Ccy='CHF'>5</Amt>", &["proposed"]),
+        (
+            "<TxDtls>",
+            "<TxDtls><AmtDtls><CntrValAmt><Amt Ccy='EUR'>5</Amt></CntrValAmt></AmtDtls>",
+            &["proposed", "only_at_bank"],
+        ),
+        (
+            "</RmtInf>",
+            "<Strd><RfrdDocAmt><RmtdAmt Ccy='EUR'>5</RmtdAmt></RfrdDocAmt></Strd></RmtInf>",
+            &["proposed"],
+        ),
         ("<TxDtls>", "<Btch><TtlAmt Ccy='EUR'>60</TtlAmt></Btch><TxDtls>", &["only_at_bank"]),
         (
             "<TxDtls>",
@@ -259,6 +270,52 @@ fn a_notified_wire_is_credited_once_and_listed_if_a_later_statement_lacks_it() {
     }
     account.state(10, &[], &["only_in_books"]);
     assert_eq!(account.booked(), "c-7 60");
+}
+
+#[test]
+fn a_notification_does_not_credit_the_payments_of_a_sum_that_is_booked() {
+    let mut account = Account::new();
+    let sum = account.statement(8, &[(120, "NTRFNONREF//B1001", "")]);
+    account.accept(&sum, &[]);
+    let second =
+        "<TxDtls><Amt Ccy='EUR'>60</Amt><RmtInf><Ustrd>#88</Ustrd></RmtInf></TxDtls></NtryDtls>";
+    let batch = invoice("CRDT", "", "#7")
+        .replace(">60<", ">120<")
+        .replace("<TxDtls>", "<TxDtls><Amt Ccy='EUR'>60</Amt>");
+    account.read_camt(None, &[batch.replace("</NtryDtls>", second)], &[]);
+    assert_eq!(account.booked(), "suspense 120");
+}
+
+#[test]
+fn a_credit_that_may_be_an_unmarked_return_goes_to_no_other_customer() {
+    let mut account = Account::new();
+    let order = account.pay("a,400", false).remove(0);
+    account.state(10, &[(-400, &format!("NTRF{}", values(&order, "<EndToEndId>")[0]), "")], &[]);
+    account.state(11, &[(390, WIRE, &format!("166?20RETOURE #7?31{PAYEE}"))], &["ambiguous"]);
+    assert_eq!(account.booked(), "seller -400");
+}
+
+#[test]
+fn an_orders_status_holds_for_no_payment_that_its_counts_exclude() {
+    for (code, reason, counted) in [
+        ("RJCT", "AC01", &["RJCT", "ACSP"][..]),
+        ("ACSC", "", &["ACSC", "PDNG"]),
+        ("ACSC", "", &["ACSC"]),
+    ] {
+        let mut account = Account::new();
+        let order = account.pay("a,7 b,9", false).remove(0);
+        let counts = counted.iter().map(|it| {
+            format!(
+                "<NbOfTxsPerSts><DtldNbOfTxs>1</DtldNbOfTxs><DtldSts>{it}</DtldSts></NbOfTxsPerSts>"
+            )
+        });
+        let end = counts.collect::<String>() + "</OrgnlGrpInfAndSts>";
+        account.read(
+            &status(&order, code, reason).replace("</OrgnlGrpInfAndSts>", &end),
+            &["different"; 2],
+        );
+        assert_eq!(account.memory.held(), 1_600);
+    }
 }
 
 /// A status report with one line.

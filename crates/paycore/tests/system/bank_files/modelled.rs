@@ -175,7 +175,7 @@ impl Product for Processes {
     }
 
     fn held(&mut self) -> i64 {
-        self.tenant.balance("acc_seller")[1]
+        self.tenant.balance("acc_seller")[1] * 100
     }
 }
 
