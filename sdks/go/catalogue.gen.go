@@ -36,7 +36,7 @@ const (
 	CodeHoldExceeded = "HOLD_EXCEEDED"
 	// Post or void some of the account's holds, then retry with a new idempotency key.
 	CodeTooManyHolds = "TOO_MANY_HOLDS"
-	// Check the transfer id and the tenant. If the request names an account, the transfer must have credited it.
+	// Check the transfer id and the tenant. If the request names an account, the transfer must have credited it. A reversal that names none has not used its key.
 	CodeTransferNotFound = "TRANSFER_NOT_FOUND"
 	// Read the transfer or transaction. If only a part was reversed, reverse the rest with `ReverseTransaction`.
 	CodeAlreadyReversed = "ALREADY_REVERSED"
@@ -390,7 +390,7 @@ const (
 	CodeSignatureInvalid = "SIGNATURE_INVALID"
 	// Sign the call again, with the same idempotency key and an expiry about two minutes after `now`.
 	CodeSignatureExpired = "SIGNATURE_EXPIRED"
-	// It was removed, or the password has changed. Pay by password, with the same idempotency key, and enrol the device again.
+	// Pay by password, with the same idempotency key. If the key is listed with `needs_confirmation`, have the device sign a call that carries the password. Otherwise it was removed or the password has changed, so enrol the device again.
 	CodeDeviceKeyNotFound = "DEVICE_KEY_NOT_FOUND"
 	// Remove one, then use a new idempotency key.
 	CodeTooManyDeviceKeys = "TOO_MANY_DEVICE_KEYS"
@@ -422,6 +422,10 @@ const (
 	CodeTooManyFreezes = "TOO_MANY_FREEZES"
 	// Wait until `until`, then use a new idempotency key.
 	CodeTooManyCorrections = "TOO_MANY_CORRECTIONS"
+	// Contact the wallet's support. The tenant confirms or withdraws the reports that wait.
+	CodeTooManyFraudReports = "TOO_MANY_FRAUD_REPORTS"
+	// Check the card's statement and the wallet, which gets a lost debit. For a new payment, use another amount, the wallet or another card, or wait until `until`, with a new idempotency key.
+	CodePossibleRepeat = "POSSIBLE_REPEAT"
 	// The legs in `paid_legs` are paid, and those in `returned_legs` came back. Fix the cause, then send only the returned legs, with a new idempotency key.
 	CodePartlyPaid = "PARTLY_PAID"
 	// Correct the fields listed in the error and send the request again.
@@ -458,7 +462,7 @@ const (
 	CodePermissionDenied = "PERMISSION_DENIED"
 	// Operators: once every node supports the feature level, run `paycore cluster raise-level LEVEL`, or `paycore cluster upgrade LEVEL`, which restarts the nodes first. Then retry with the same idempotency key.
 	CodeLevelTooLow = "LEVEL_TOO_LOW"
-	// Verify the payer's identity, then retry with the same idempotency key and the proof in `paycore-proof`. Do not use a new key: an earlier attempt may still be applied.
+	// Warn the payer, authorize the payment anew with the password, and retry with the same idempotency key. If your risk engine has challenged it, send that engine's proof in `paycore-proof` instead. Do not use a new key: an earlier attempt may still be applied.
 	CodeRiskChallenged = "RISK_CHALLENGED"
 	// Give this data directory a node id that has never been used. The id is registered to a different data directory.
 	CodeDiskMismatch = "DISK_MISMATCH"
@@ -522,7 +526,9 @@ const (
 	CodeRateLimited = "RATE_LIMITED"
 	// Retry later. The request needs a response from the card's bank. Operators: check that the gateway can reach the bank.
 	CodeBankSilent = "BANK_SILENT"
-	// Retry later with the same idempotency key. The risk review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied.
+	// Retry later with the same idempotency key: an attempt from before the restore may have paid, and then replays. Operators: run `paycore repayment recover`.
+	CodeCardsWaiting = "CARDS_WAITING"
+	// Retry later with the same idempotency key. A risk rule holds the payment, its review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied.
 	CodeRiskHeld = "RISK_HELD"
 	// Retry when the current membership change or cluster command has finished. `paycore cluster status` shows it.
 	CodeChangeUnderWay = "CHANGE_UNDER_WAY"
@@ -754,6 +760,8 @@ var catalogue = map[string]entry{
 	CodeSeveralFreezes:         {rejected, 0},
 	CodeTooManyFreezes:         {rejected, 0},
 	CodeTooManyCorrections:     {rejected, 0},
+	CodeTooManyFraudReports:    {rejected, 0},
+	CodePossibleRepeat:         {rejected, 0},
 	CodePartlyPaid:             {rejected, 0},
 	CodeInvalidField:           {refused, 0},
 	CodeMissingKey:             {refused, 0},
@@ -804,6 +812,7 @@ var catalogue = map[string]entry{
 	CodeDeadlinePassed:         {unapplied, 100},
 	CodeRateLimited:            {unapplied, 1000},
 	CodeBankSilent:             {unapplied, 1000},
+	CodeCardsWaiting:           {unapplied, 5000},
 	CodeRiskHeld:               {unapplied, 30000},
 	CodeChangeUnderWay:         {unapplied, 1000},
 	CodeReplicaBehind:          {unapplied, 1000},

@@ -352,7 +352,7 @@ func (c *Client) CreateCharge(ctx context.Context, request *v1.CreateChargeReque
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/CreateCharge", keyed, request, options...)
 }
 
-// PayCharge pays a charge in full. A charge can be paid only once. The response names the charge. If the payer has a password,
+// PayCharge pays a charge in full. A charge can be paid only once. The response names the charge. If the payer has an owner, a password,
 // an identity or a daily limit, they apply as to `Pay`.
 func (c *Client) PayCharge(ctx context.Context, request *v1.PayChargeRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/PayCharge", keyed, request, options...)
@@ -381,8 +381,8 @@ func (c *Client) RefundCharge(ctx context.Context, request *v1.RefundChargeReque
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/RefundCharge", keyed, request, options...)
 }
 
-// ShareCharge pays parts of a charge to other accounts (profit sharing). If a receiver on the same shard cannot be credited, the
-// whole request is rejected. A share that another shard cannot credit is kept for its receiver as unclaimed funds.
+// ShareCharge pays parts of a charge to other accounts (profit sharing). If a receiver is missing, closed or in another currency, the
+// whole request is refused. A share that a frozen receiver on another shard cannot take is kept for it as unclaimed funds.
 func (c *Client) ShareCharge(ctx context.Context, request *v1.ShareChargeRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/ShareCharge", keyed, request, options...)
 }
@@ -564,6 +564,12 @@ func (c *Client) CreateMerchantKey(ctx context.Context, request *v1.CreateMercha
 // RevokeCredential ends a session or a merchant key, on every gateway at once. A session can end only its wallet's sessions.
 func (c *Client) RevokeCredential(ctx context.Context, request *v1.RevokeCredentialRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credentials/RevokeCredential", keyed, request, options...)
+}
+
+// ConfirmMerchantKey confirms a merchant key from before a restore. Until then it takes payments, but refunds nothing and changes no address.
+// Check first that you have not revoked it since the backup.
+func (c *Client) ConfirmMerchantKey(ctx context.Context, request *v1.ConfirmMerchantKeyRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credentials/ConfirmMerchantKey", keyed, request, options...)
 }
 
 // ListCredentials lists an account's valid sessions and merchant keys, without their secrets. A session sees only sessions.
@@ -956,13 +962,14 @@ func (c *Client) CreateApiKey(ctx context.Context, request *v1.CreateApiKeyReque
 }
 
 // RevokeApiKey revokes an API key, also one of the key file.
-// Every gateway stops accepting it within two seconds.
+// Gateways refuse it within two seconds, or within a minute if they
+// are cut off. The outcome is unknown while half of the nodes are out of touch.
 func (c *Client) RevokeApiKey(ctx context.Context, request *v1.RevokeApiKeyRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/RevokeApiKey", keyed, request, options...)
 }
 
 // PutAlias creates an alias that the tenant can use in place of an account id. Rejected with `NAME_TAKEN` if the alias points
-// to a different account.
+// to a different account. If the alias has had another account, the call takes two seconds, in which every gateway sees the move.
 func (c *Client) PutAlias(ctx context.Context, request *v1.PutAliasRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/PutAlias", keyed, request, options...)
 }
@@ -1341,7 +1348,7 @@ func (c *Client) StopEndpoint(ctx context.Context, request *v1.StopEndpointReque
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Events/StopEndpoint", keyed, request, options...)
 }
 
-// RotateEndpointSecret rotates an endpoint's keys. The previous keys stay in use for 24 hours, in which another rotation gets `ROTATION_IN_PROGRESS`.
+// RotateEndpointSecret rotates an endpoint's keys. The previous keys end at once, or after 24 hours, in which another rotation gets `ROTATION_IN_PROGRESS`.
 func (c *Client) RotateEndpointSecret(ctx context.Context, request *v1.RotateEndpointSecretRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Events/RotateEndpointSecret", keyed, request, options...)
 }
@@ -1417,7 +1424,7 @@ func (c *Client) StopTenantEndpoint(ctx context.Context, request *v1.StopTenantE
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Feed/StopTenantEndpoint", keyed, request, options...)
 }
 
-// RotateTenantEndpointSecret rotates the keys of the tenant's endpoint. The previous keys stay in use for 24 hours.
+// RotateTenantEndpointSecret rotates the keys of the tenant's endpoint. The previous keys end at once, or after 24 hours.
 func (c *Client) RotateTenantEndpointSecret(ctx context.Context, request *v1.RotateTenantEndpointSecretRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Feed/RotateTenantEndpointSecret", keyed, request, options...)
 }
@@ -1649,10 +1656,80 @@ func (c *Client) SettleBankDay(ctx context.Context, request *v1.SettleBankDayReq
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Repayments/SettleBankDay", keyed, request, options...)
 }
 
+// RecoverCards books one page of the card payments that a restore has lost, from the bank's list. The first page fences the old
+// cluster at the bank, and the last one opens the bank's cards. Repeating a page has no effect. Without `bank`, it only
+// names the banks whose cards wait.
+//
+// Operators only.
+func (c *Client) RecoverCards(ctx context.Context, request *v1.RecoverCardsRequest) (*v1.RecoverCardsResponse, error) {
+	return unary[*v1.RecoverCardsResponse](ctx, c, "/paycore.v1.Repayments/RecoverCards", once, request)
+}
+
 // GetTrialBalance reads the tenant's trial balance with its turnover, now or at the end of a day. It shows one consistent cut of all
 // shards, by value date. Allow a large tenant a timeout of 60 s.
 func (c *Client) GetTrialBalance(ctx context.Context, request *v1.GetTrialBalanceRequest) (*v1.TrialBalance, error) {
 	return unary[*v1.TrialBalance](ctx, c, "/paycore.v1.Reports/GetTrialBalance", read, request)
+}
+
+// PublishRiskRules replaces the tenant's rules. Returns once every shard applies them. A mistake in the text is refused, with its line.
+func (c *Client) PublishRiskRules(ctx context.Context, request *v1.PublishRiskRulesRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Risk/PublishRiskRules", keyed, request, options...)
+}
+
+// SetRiskMode lets the rules stop payments, or only flag them. Returns once every shard applies the change.
+func (c *Client) SetRiskMode(ctx context.Context, request *v1.SetRiskModeRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Risk/SetRiskMode", keyed, request, options...)
+}
+
+// GetRiskRules reads the rules in force, and their mode.
+func (c *Client) GetRiskRules(ctx context.Context, request *v1.GetRiskRulesRequest) (*v1.RiskRules, error) {
+	return unary[*v1.RiskRules](ctx, c, "/paycore.v1.Risk/GetRiskRules", read, request)
+}
+
+// ListRiskFindings lists the payments that the rules have flagged or stopped, or would have with the shadow rules.
+func (c *Client) ListRiskFindings(ctx context.Context, request *v1.ListRiskFindingsRequest) (*v1.ListRiskFindingsResponse, error) {
+	return unary[*v1.ListRiskFindingsResponse](ctx, c, "/paycore.v1.Risk/ListRiskFindings", read, request)
+}
+
+// IterRiskFindings yields the rows of all pages of [Client.ListRiskFindings].
+func (c *Client) IterRiskFindings(ctx context.Context, request *v1.ListRiskFindingsRequest) iter.Seq2[*v1.RiskFinding, error] {
+	return pages(ctx, c.ListRiskFindings, request, (*v1.ListRiskFindingsResponse).GetFindings)
+}
+
+// CountRiskFindings counts findings by day and rule. One page covers up to 20,000 findings, so add up the pages.
+func (c *Client) CountRiskFindings(ctx context.Context, request *v1.CountRiskFindingsRequest) (*v1.CountRiskFindingsResponse, error) {
+	return unary[*v1.CountRiskFindingsResponse](ctx, c, "/paycore.v1.Risk/CountRiskFindings", read, request)
+}
+
+// IterCountRiskFindings yields the rows of all pages of [Client.CountRiskFindings].
+func (c *Client) IterCountRiskFindings(ctx context.Context, request *v1.CountRiskFindingsRequest) iter.Seq2[*v1.RiskCount, error] {
+	return pages(ctx, c.CountRiskFindings, request, (*v1.CountRiskFindingsResponse).GetCounts)
+}
+
+// ReportFraud reports a payment as fraud. That puts its payee on the tenant's list, which the rules read, for 30 days. Returns once
+// every shard has it. Reporting it again changes nothing.
+func (c *Client) ReportFraud(ctx context.Context, request *v1.ReportFraudRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Risk/ReportFraud", keyed, request, options...)
+}
+
+// RequestFraudReport asks the tenant to report a wallet's payment. No rule sees it until the tenant does.
+func (c *Client) RequestFraudReport(ctx context.Context, request *v1.RequestFraudReportRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Risk/RequestFraudReport", keyed, request, options...)
+}
+
+// WithdrawFraudReport withdraws the reports of a transfer, and dismisses the requests for one.
+func (c *Client) WithdrawFraudReport(ctx context.Context, request *v1.WithdrawFraudReportRequest, options ...CallOption) (*v1.Posted, error) {
+	return unary[*v1.Posted](ctx, c, "/paycore.v1.Risk/WithdrawFraudReport", keyed, request, options...)
+}
+
+// ListFraudReports lists the reports and the requests of the last 30 days. A session must name its wallet as the payer.
+func (c *Client) ListFraudReports(ctx context.Context, request *v1.ListFraudReportsRequest) (*v1.ListFraudReportsResponse, error) {
+	return unary[*v1.ListFraudReportsResponse](ctx, c, "/paycore.v1.Risk/ListFraudReports", read, request)
+}
+
+// IterFraudReports yields the rows of all pages of [Client.ListFraudReports].
+func (c *Client) IterFraudReports(ctx context.Context, request *v1.ListFraudReportsRequest) iter.Seq2[*v1.FraudReport, error] {
+	return pages(ctx, c.ListFraudReports, request, (*v1.ListFraudReportsResponse).GetReports)
 }
 
 // GetSecurityStatus reads an account's freezes, password state, limits, cards, authorizations and recent risk decisions. Every part

@@ -339,10 +339,14 @@ func (*GetImportSecretRequest) Descriptor() ([]byte, []int) {
 // The tenant's secret.
 type GetImportSecretResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty below feature level 6, on a gateway without `[passwords]`, and in a cluster that began at level 1.
-	Secret        string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Empty below feature level 6, and on a gateway without `[passwords]`.
+	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	// Whether an import does without the secret only on request. False below feature level 6.
+	IsRequired bool `protobuf:"varint,2,opt,name=is_required,json=isRequired,proto3" json:"is_required,omitempty"`
+	// Whether the cluster began at level 1, which did not record its namespaces.
+	MayHaveUnrecordedImports bool `protobuf:"varint,3,opt,name=may_have_unrecorded_imports,json=mayHaveUnrecordedImports,proto3" json:"may_have_unrecorded_imports,omitempty"`
+	unknownFields            protoimpl.UnknownFields
+	sizeCache                protoimpl.SizeCache
 }
 
 func (x *GetImportSecretResponse) Reset() {
@@ -378,6 +382,20 @@ func (x *GetImportSecretResponse) GetSecret() string {
 	return ""
 }
 
+func (x *GetImportSecretResponse) GetIsRequired() bool {
+	if x != nil {
+		return x.IsRequired
+	}
+	return false
+}
+
+func (x *GetImportSecretResponse) GetMayHaveUnrecordedImports() bool {
+	if x != nil {
+		return x.MayHaveUnrecordedImports
+	}
+	return false
+}
+
 var File_paycore_v1_bookmarks_proto protoreflect.FileDescriptor
 
 const file_paycore_v1_bookmarks_proto_rawDesc = "" +
@@ -402,9 +420,12 @@ const file_paycore_v1_bookmarks_proto_rawDesc = "" +
 	"\x16LookupProgressResponse\x12=\n" +
 	"\tbookmarks\x18\x01 \x03(\v2\x1f.paycore.v1.GetBookmarkResponseR\tbookmarks\x12/\n" +
 	"\boutcomes\x18\x02 \x03(\v2\x13.paycore.v1.OutcomeR\boutcomes\"\x18\n" +
-	"\x16GetImportSecretRequest\"9\n" +
+	"\x16GetImportSecretRequest\"\x99\x01\n" +
 	"\x17GetImportSecretResponse\x12\x1e\n" +
-	"\x06secret\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\x06secret2\xf2\x03\n" +
+	"\x06secret\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\x06secret\x12\x1f\n" +
+	"\vis_required\x18\x02 \x01(\bR\n" +
+	"isRequired\x12=\n" +
+	"\x1bmay_have_unrecorded_imports\x18\x03 \x01(\bR\x18mayHaveUnrecordedImports2\xf2\x03\n" +
 	"\tBookmarks\x12o\n" +
 	"\x0eCreateBookmark\x12!.paycore.v1.CreateBookmarkRequest\x1a\x12.paycore.v1.Posted\"&\x8a\xb5\x18\"\x1a Only file imports use bookmarks.\x12v\n" +
 	"\vGetBookmark\x12\x1e.paycore.v1.GetBookmarkRequest\x1a\x1f.paycore.v1.GetBookmarkResponse\"&\x8a\xb5\x18\"\x1a Only file imports use bookmarks.\x12{\n" +

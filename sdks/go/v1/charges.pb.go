@@ -1855,7 +1855,7 @@ const file_paycore_v1_charges_proto_rawDesc = "" +
 	"\x13CHARGE_STATE_UNPAID\x10\x01\x12\x17\n" +
 	"\x13CHARGE_STATE_CLOSED\x10\x02\x12\x15\n" +
 	"\x11CHARGE_STATE_PAID\x10\x03\x12\x18\n" +
-	"\x14CHARGE_STATE_SETTLED\x10\x042\xbc\x0f\n" +
+	"\x14CHARGE_STATE_SETTLED\x10\x042\xc0\x0f\n" +
 	"\aCharges\x12n\n" +
 	"\fCreateCharge\x12\x1f.paycore.v1.CreateChargeRequest\x1a\x12.paycore.v1.Posted\")\x8a\xb5\x18\x0f \x01\x12\v/v1/charges\x9a\xb5\x18\x12\n" +
 	"\x10merchant_account\x12]\n" +
@@ -1863,11 +1863,11 @@ const file_paycore_v1_charges_proto_rawDesc = "" +
 	"\rCollectCharge\x12 .paycore.v1.CollectChargeRequest\x1a\x12.paycore.v1.Posted\"<\x8a\xb5\x18  \x01*\acollect\x12\x13/v1/charges:collect\x9a\xb5\x18\x14\n" +
 	"\x10merchant_account0\x01\x12~\n" +
 	"\vCloseCharge\x12\x1e.paycore.v1.CloseChargeRequest\x1a\x12.paycore.v1.Posted\";\x8a\xb5\x18\x1c\x12\x1a/v1/{name=charges/*}:close\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12\x89\x01\n" +
-	"\fRefundCharge\x12\x1f.paycore.v1.RefundChargeRequest\x1a\x12.paycore.v1.Posted\"D\x8a\xb5\x18%*\x06refund\x12\x1b/v1/{name=charges/*}:refund\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12\x85\x01\n" +
-	"\vShareCharge\x12\x1e.paycore.v1.ShareChargeRequest\x1a\x12.paycore.v1.Posted\"B\x8a\xb5\x18#*\x05share\x12\x1a/v1/{name=charges/*}:share\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12j\n" +
+	"\x15name.merchant_account\x12\x8b\x01\n" +
+	"\fRefundCharge\x12\x1f.paycore.v1.RefundChargeRequest\x1a\x12.paycore.v1.Posted\"F\x8a\xb5\x18%*\x06refund\x12\x1b/v1/{name=charges/*}:refund\x9a\xb5\x18\x19\n" +
+	"\x15name.merchant_account8\x01\x12\x87\x01\n" +
+	"\vShareCharge\x12\x1e.paycore.v1.ShareChargeRequest\x1a\x12.paycore.v1.Posted\"D\x8a\xb5\x18#*\x05share\x12\x1a/v1/{name=charges/*}:share\x9a\xb5\x18\x19\n" +
+	"\x15name.merchant_account8\x01\x12j\n" +
 	"\vReturnShare\x12\x1e.paycore.v1.ReturnShareRequest\x1a\x12.paycore.v1.Posted\"'\x8a\xb5\x18#\x12!/v1/{name=charges/*}:return-share\x12\x89\x01\n" +
 	"\fSettleCharge\x12\x1f.paycore.v1.SettleChargeRequest\x1a\x12.paycore.v1.Posted\"D\x8a\xb5\x18%*\x06settle\x12\x1b/v1/{name=charges/*}:settle\x9a\xb5\x18\x17\n" +
 	"\x15name.merchant_account\x12\x81\x01\n" +

@@ -537,10 +537,10 @@ const file_paycore_v1_checkouts_proto_rawDesc = "" +
 	"\vexpire_time\x18\b \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\b\x01R\n" +
 	"expireTime\x12%\n" +
 	"\n" +
-	"return_url\x18\t \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\treturnUrl2\xde\x04\n" +
-	"\tCheckouts\x12\x80\x01\n" +
-	"\bSetPayee\x12\x1b.paycore.v1.SetPayeeRequest\x1a\x12.paycore.v1.Posted\"C\x8a\xb5\x18$\x12\"/v1/{account=accounts/*}/payee:set\x9a\xb5\x18\x17\n" +
-	"\aaccount\x1a\fdisplay_name\x12q\n" +
+	"return_url\x18\t \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\treturnUrl2\xe0\x04\n" +
+	"\tCheckouts\x12\x82\x01\n" +
+	"\bSetPayee\x12\x1b.paycore.v1.SetPayeeRequest\x1a\x12.paycore.v1.Posted\"E\x8a\xb5\x18$\x12\"/v1/{account=accounts/*}/payee:set\x9a\xb5\x18\x19\n" +
+	"\aaccount\x1a\fdisplay_name8\x01\x12q\n" +
 	"\bGetPayee\x12\x1b.paycore.v1.GetPayeeRequest\x1a\x11.paycore.v1.Payee\"5\x8a\xb5\x18 \n" +
 	"\x1e/v1/{account=accounts/*}/payee\x92\xb5\x18\x00\x9a\xb5\x18\t\n" +
 	"\aaccount\x12h\n" +

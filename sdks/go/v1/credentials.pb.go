@@ -313,8 +313,10 @@ type Credential struct {
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
 	// Whether it is a session that may choose the wallet's first payment password.
 	CanSetFirstPassword bool `protobuf:"varint,7,opt,name=can_set_first_password,json=canSetFirstPassword,proto3" json:"can_set_first_password,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Whether it is a merchant key from before a restore that waits for `ConfirmMerchantKey`.
+	NeedsConfirmation bool `protobuf:"varint,8,opt,name=needs_confirmation,json=needsConfirmation,proto3" json:"needs_confirmation,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Credential) Reset() {
@@ -392,6 +394,13 @@ func (x *Credential) GetExpireTime() *timestamppb.Timestamp {
 func (x *Credential) GetCanSetFirstPassword() bool {
 	if x != nil {
 		return x.CanSetFirstPassword
+	}
+	return false
+}
+
+func (x *Credential) GetNeedsConfirmation() bool {
+	if x != nil {
+		return x.NeedsConfirmation
 	}
 	return false
 }
@@ -529,6 +538,61 @@ func (x *RevokeCredentialRequest) GetWebhook() CredentialAction {
 	return CredentialAction_CREDENTIAL_ACTION_UNSPECIFIED
 }
 
+// Confirms a merchant key after a restore.
+type ConfirmMerchantKeyRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Idempotency key, scoped to the account.
+	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// `accounts/acc_…/credentials/cred_…`.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmMerchantKeyRequest) Reset() {
+	*x = ConfirmMerchantKeyRequest{}
+	mi := &file_paycore_v1_credentials_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmMerchantKeyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmMerchantKeyRequest) ProtoMessage() {}
+
+func (x *ConfirmMerchantKeyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_credentials_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmMerchantKeyRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmMerchantKeyRequest) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_credentials_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ConfirmMerchantKeyRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *ConfirmMerchantKeyRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 // Lists an account's credentials.
 type ListCredentialsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -540,7 +604,7 @@ type ListCredentialsRequest struct {
 
 func (x *ListCredentialsRequest) Reset() {
 	*x = ListCredentialsRequest{}
-	mi := &file_paycore_v1_credentials_proto_msgTypes[5]
+	mi := &file_paycore_v1_credentials_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +616,7 @@ func (x *ListCredentialsRequest) String() string {
 func (*ListCredentialsRequest) ProtoMessage() {}
 
 func (x *ListCredentialsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_credentials_proto_msgTypes[5]
+	mi := &file_paycore_v1_credentials_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +629,7 @@ func (x *ListCredentialsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCredentialsRequest.ProtoReflect.Descriptor instead.
 func (*ListCredentialsRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_credentials_proto_rawDescGZIP(), []int{5}
+	return file_paycore_v1_credentials_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListCredentialsRequest) GetAccount() string {
@@ -586,7 +650,7 @@ type ListCredentialsResponse struct {
 
 func (x *ListCredentialsResponse) Reset() {
 	*x = ListCredentialsResponse{}
-	mi := &file_paycore_v1_credentials_proto_msgTypes[6]
+	mi := &file_paycore_v1_credentials_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -598,7 +662,7 @@ func (x *ListCredentialsResponse) String() string {
 func (*ListCredentialsResponse) ProtoMessage() {}
 
 func (x *ListCredentialsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_credentials_proto_msgTypes[6]
+	mi := &file_paycore_v1_credentials_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -611,7 +675,7 @@ func (x *ListCredentialsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCredentialsResponse.ProtoReflect.Descriptor instead.
 func (*ListCredentialsResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_credentials_proto_rawDescGZIP(), []int{6}
+	return file_paycore_v1_credentials_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListCredentialsResponse) GetCredentials() []*Credential {
@@ -638,7 +702,7 @@ const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12+\n" +
 	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n" +
-	"\x05label\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\"\xbf\x02\n" +
+	"\x05label\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\"\xf6\x02\n" +
 	"\n" +
 	"Credential\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -649,7 +713,8 @@ const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"createTime\x12;\n" +
 	"\vexpire_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"expireTime\x12;\n" +
-	"\x16can_set_first_password\x18\a \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\x13canSetFirstPassword\"\xbf\x01\n" +
+	"\x16can_set_first_password\x18\a \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\x13canSetFirstPassword\x125\n" +
+	"\x12needs_confirmation\x18\b \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\x11needsConfirmation\"\xbf\x01\n" +
 	"\x10IssuedCredential\x12>\n" +
 	"\n" +
 	"credential\x18\x01 \x01(\v2\x16.paycore.v1.CredentialB\x06\x8a\xb5\x18\x02\b\x01R\n" +
@@ -661,7 +726,10 @@ const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\x17RevokeCredentialRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x126\n" +
-	"\awebhook\x18\x03 \x01(\x0e2\x1c.paycore.v1.CredentialActionR\awebhook\"2\n" +
+	"\awebhook\x18\x03 \x01(\x0e2\x1c.paycore.v1.CredentialActionR\awebhook\"X\n" +
+	"\x19ConfirmMerchantKeyRequest\x12'\n" +
+	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"2\n" +
 	"\x16ListCredentialsRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\"S\n" +
 	"\x17ListCredentialsResponse\x128\n" +
@@ -673,12 +741,13 @@ const file_paycore_v1_credentials_proto_rawDesc = "" +
 	"\x10CredentialAction\x12!\n" +
 	"\x1dCREDENTIAL_ACTION_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16CREDENTIAL_ACTION_KEEP\x10\x01\x12\x19\n" +
-	"\x15CREDENTIAL_ACTION_END\x10\x022\xc4\x04\n" +
+	"\x15CREDENTIAL_ACTION_END\x10\x022\xc9\x05\n" +
 	"\vCredentials\x12\x8a\x01\n" +
 	"\x15CreateCustomerSession\x12(.paycore.v1.CreateCustomerSessionRequest\x1a\x1c.paycore.v1.IssuedCredential\")\x8a\xb5\x18% \x01\x12!/v1/{account=accounts/*}/sessions\x12\x87\x01\n" +
 	"\x11CreateMerchantKey\x12$.paycore.v1.CreateMerchantKeyRequest\x1a\x1c.paycore.v1.IssuedCredential\".\x8a\xb5\x18* \x01\x12&/v1/{account=accounts/*}/merchant-keys\x12\x87\x01\n" +
 	"\x10RevokeCredential\x12#.paycore.v1.RevokeCredentialRequest\x1a\x12.paycore.v1.Posted\":\x8a\xb5\x18,\x12*/v1/{name=accounts/*/credentials/*}:revoke\x92\xb5\x18\x06\n" +
-	"\x04name\x12\x93\x01\n" +
+	"\x04name\x12\x82\x01\n" +
+	"\x12ConfirmMerchantKey\x12%.paycore.v1.ConfirmMerchantKeyRequest\x1a\x12.paycore.v1.Posted\"1\x8a\xb5\x18-\x12+/v1/{name=accounts/*/credentials/*}:confirm\x12\x93\x01\n" +
 	"\x0fListCredentials\x12\".paycore.v1.ListCredentialsRequest\x1a#.paycore.v1.ListCredentialsResponse\"7\x8a\xb5\x18&\n" +
 	"$/v1/{account=accounts/*}/credentials\x92\xb5\x18\t\n" +
 	"\aaccountB\"\n" +
@@ -698,7 +767,7 @@ func file_paycore_v1_credentials_proto_rawDescGZIP() []byte {
 }
 
 var file_paycore_v1_credentials_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_paycore_v1_credentials_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_paycore_v1_credentials_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_paycore_v1_credentials_proto_goTypes = []any{
 	(CredentialKind)(0),                  // 0: paycore.v1.CredentialKind
 	(CredentialAction)(0),                // 1: paycore.v1.CredentialAction
@@ -707,31 +776,34 @@ var file_paycore_v1_credentials_proto_goTypes = []any{
 	(*Credential)(nil),                   // 4: paycore.v1.Credential
 	(*IssuedCredential)(nil),             // 5: paycore.v1.IssuedCredential
 	(*RevokeCredentialRequest)(nil),      // 6: paycore.v1.RevokeCredentialRequest
-	(*ListCredentialsRequest)(nil),       // 7: paycore.v1.ListCredentialsRequest
-	(*ListCredentialsResponse)(nil),      // 8: paycore.v1.ListCredentialsResponse
-	(*durationpb.Duration)(nil),          // 9: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),        // 10: google.protobuf.Timestamp
-	(*Posted)(nil),                       // 11: paycore.v1.Posted
+	(*ConfirmMerchantKeyRequest)(nil),    // 7: paycore.v1.ConfirmMerchantKeyRequest
+	(*ListCredentialsRequest)(nil),       // 8: paycore.v1.ListCredentialsRequest
+	(*ListCredentialsResponse)(nil),      // 9: paycore.v1.ListCredentialsResponse
+	(*durationpb.Duration)(nil),          // 10: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),        // 11: google.protobuf.Timestamp
+	(*Posted)(nil),                       // 12: paycore.v1.Posted
 }
 var file_paycore_v1_credentials_proto_depIdxs = []int32{
-	9,  // 0: paycore.v1.CreateCustomerSessionRequest.ttl:type_name -> google.protobuf.Duration
-	9,  // 1: paycore.v1.CreateMerchantKeyRequest.ttl:type_name -> google.protobuf.Duration
+	10, // 0: paycore.v1.CreateCustomerSessionRequest.ttl:type_name -> google.protobuf.Duration
+	10, // 1: paycore.v1.CreateMerchantKeyRequest.ttl:type_name -> google.protobuf.Duration
 	0,  // 2: paycore.v1.Credential.kind:type_name -> paycore.v1.CredentialKind
-	10, // 3: paycore.v1.Credential.create_time:type_name -> google.protobuf.Timestamp
-	10, // 4: paycore.v1.Credential.expire_time:type_name -> google.protobuf.Timestamp
+	11, // 3: paycore.v1.Credential.create_time:type_name -> google.protobuf.Timestamp
+	11, // 4: paycore.v1.Credential.expire_time:type_name -> google.protobuf.Timestamp
 	4,  // 5: paycore.v1.IssuedCredential.credential:type_name -> paycore.v1.Credential
 	1,  // 6: paycore.v1.RevokeCredentialRequest.webhook:type_name -> paycore.v1.CredentialAction
 	4,  // 7: paycore.v1.ListCredentialsResponse.credentials:type_name -> paycore.v1.Credential
 	2,  // 8: paycore.v1.Credentials.CreateCustomerSession:input_type -> paycore.v1.CreateCustomerSessionRequest
 	3,  // 9: paycore.v1.Credentials.CreateMerchantKey:input_type -> paycore.v1.CreateMerchantKeyRequest
 	6,  // 10: paycore.v1.Credentials.RevokeCredential:input_type -> paycore.v1.RevokeCredentialRequest
-	7,  // 11: paycore.v1.Credentials.ListCredentials:input_type -> paycore.v1.ListCredentialsRequest
-	5,  // 12: paycore.v1.Credentials.CreateCustomerSession:output_type -> paycore.v1.IssuedCredential
-	5,  // 13: paycore.v1.Credentials.CreateMerchantKey:output_type -> paycore.v1.IssuedCredential
-	11, // 14: paycore.v1.Credentials.RevokeCredential:output_type -> paycore.v1.Posted
-	8,  // 15: paycore.v1.Credentials.ListCredentials:output_type -> paycore.v1.ListCredentialsResponse
-	12, // [12:16] is the sub-list for method output_type
-	8,  // [8:12] is the sub-list for method input_type
+	7,  // 11: paycore.v1.Credentials.ConfirmMerchantKey:input_type -> paycore.v1.ConfirmMerchantKeyRequest
+	8,  // 12: paycore.v1.Credentials.ListCredentials:input_type -> paycore.v1.ListCredentialsRequest
+	5,  // 13: paycore.v1.Credentials.CreateCustomerSession:output_type -> paycore.v1.IssuedCredential
+	5,  // 14: paycore.v1.Credentials.CreateMerchantKey:output_type -> paycore.v1.IssuedCredential
+	12, // 15: paycore.v1.Credentials.RevokeCredential:output_type -> paycore.v1.Posted
+	12, // 16: paycore.v1.Credentials.ConfirmMerchantKey:output_type -> paycore.v1.Posted
+	9,  // 17: paycore.v1.Credentials.ListCredentials:output_type -> paycore.v1.ListCredentialsResponse
+	13, // [13:18] is the sub-list for method output_type
+	8,  // [8:13] is the sub-list for method input_type
 	8,  // [8:8] is the sub-list for extension type_name
 	8,  // [8:8] is the sub-list for extension extendee
 	0,  // [0:8] is the sub-list for field type_name
@@ -750,7 +822,7 @@ func file_paycore_v1_credentials_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_credentials_proto_rawDesc), len(file_paycore_v1_credentials_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -161,7 +161,7 @@ type CreateEnvelopeRequest struct {
 	// The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The call succeeds
 	// once the bank has paid, and gets `PAYMENT_DECLINED` otherwise. The unclaimed remainder is refunded to the card.
 	FromCard string `protobuf:"bytes,7,opt,name=from_card,json=fromCard,proto3" json:"from_card,omitempty"`
-	// Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+	// Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit. Other senders' limits
 	// always apply, and card funding always counts. A later refund does not restore the limit.
 	IsWithinLimits bool `protobuf:"varint,8,opt,name=is_within_limits,json=isWithinLimits,proto3" json:"is_within_limits,omitempty"`
 	// How long the envelope stays open once funded, in log time: 1 ms to 24 hours, in whole milliseconds. Defaults to 24

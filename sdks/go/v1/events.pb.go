@@ -211,6 +211,7 @@ type Event struct {
 	// - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
 	//   subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
 	//   idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+	//   The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// The resource that changed: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`,
 	// `envelopes/env_…`, `offers/off_…`, a transfer, a hold or the account.
@@ -243,7 +244,7 @@ type Event struct {
 	// For a refund: the merchant refund number, if any.
 	OutRefundNo string `protobuf:"bytes,36,opt,name=out_refund_no,json=outRefundNo,proto3" json:"out_refund_no,omitempty"`
 	// For a refund: its reason, if any. For `household_bill.autopay_missed`: `over_cap`, `insufficient`, `over_limit` or
-	// `blocked`.
+	// `blocked`. For a payment that a risk rule has stopped: as in `RiskDecision`.
 	Reason string `protobuf:"bytes,37,opt,name=reason,proto3" json:"reason,omitempty"`
 	// For a refund: the part that came out of the merchant's fee.
 	ReturnedFee *Money `protobuf:"bytes,38,opt,name=returned_fee,json=returnedFee,proto3" json:"returned_fee,omitempty"`
@@ -939,7 +940,7 @@ func (x *StopEndpointRequest) GetAccount() string {
 	return ""
 }
 
-// Rotates an endpoint's keys. The previous keys stay in use for 24 hours.
+// Rotates an endpoint's keys.
 type RotateEndpointSecretRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The idempotency key, scoped to the account.
@@ -948,6 +949,8 @@ type RotateEndpointSecretRequest struct {
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
 	// Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys.
 	RevokeOldKeys bool `protobuf:"varint,3,opt,name=revoke_old_keys,json=revokeOldKeys,proto3" json:"revoke_old_keys,omitempty"`
+	// Keep the previous keys in use for 24 hours, because none has leaked. From feature level 6, one of the two must be set.
+	KeepOldKeys   bool `protobuf:"varint,4,opt,name=keep_old_keys,json=keepOldKeys,proto3" json:"keep_old_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -999,6 +1002,13 @@ func (x *RotateEndpointSecretRequest) GetAccount() string {
 func (x *RotateEndpointSecretRequest) GetRevokeOldKeys() bool {
 	if x != nil {
 		return x.RevokeOldKeys
+	}
+	return false
+}
+
+func (x *RotateEndpointSecretRequest) GetKeepOldKeys() bool {
+	if x != nil {
+		return x.KeepOldKeys
 	}
 	return false
 }
@@ -1603,11 +1613,12 @@ const file_paycore_v1_events_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tB\x1e\x8a\xb5\x18\x1a\b\x01\x18\x01 \x80\x10*\x0f^ *[!-~][ -~]*$0\x01R\x05value\"X\n" +
 	"\x13StopEndpointRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\"\x88\x01\n" +
+	"\aaccount\x18\x02 \x01(\tR\aaccount\"\xac\x01\n" +
 	"\x1bRotateEndpointSecretRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12&\n" +
-	"\x0frevoke_old_keys\x18\x03 \x01(\bR\rrevokeOldKeys\"\xa9\x01\n" +
+	"\x0frevoke_old_keys\x18\x03 \x01(\bR\rrevokeOldKeys\x12\"\n" +
+	"\rkeep_old_keys\x18\x04 \x01(\bR\vkeepOldKeys\"\xa9\x01\n" +
 	"\x13ReplayEventsRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12=\n" +
@@ -1670,7 +1681,7 @@ const file_paycore_v1_events_proto_rawDesc = "" +
 	"\x19DELIVERY_FAILURE_INTERNAL\x10\t\x12%\n" +
 	"!DELIVERY_FAILURE_RETRY_QUEUE_FULL\x10\n" +
 	"\x12\x1c\n" +
-	"\x18DELIVERY_FAILURE_UNKNOWN\x10\v2\xd8\b\n" +
+	"\x18DELIVERY_FAILURE_UNKNOWN\x10\v2\xe0\b\n" +
 	"\x06Events\x12\x8f\x01\n" +
 	"\n" +
 	"ListEvents\x12\x1d.paycore.v1.ListEventsRequest\x1a\x1e.paycore.v1.ListEventsResponse\"B\x8a\xb5\x18&*\x04list\n" +
@@ -1678,21 +1689,21 @@ const file_paycore_v1_events_proto_rawDesc = "" +
 	"\x06parent\x9a\xb5\x18\b\n" +
 	"\x06parent\x12j\n" +
 	"\vWatchEvents\x12\x1e.paycore.v1.WatchEventsRequest\x1a\x11.paycore.v1.Event\"&\x8a\xb5\x18\"P\x01\n" +
-	"\x1e/v1/{parent=accounts/*}/events0\x01\x12{\n" +
-	"\vSetEndpoint\x12\x1e.paycore.v1.SetEndpointRequest\x1a\x12.paycore.v1.Posted\"8\x8a\xb5\x18'\x12%/v1/{account=accounts/*}/endpoint:set\x9a\xb5\x18\t\n" +
-	"\aaccount\x12\x84\x01\n" +
-	"\fStopEndpoint\x12\x1f.paycore.v1.StopEndpointRequest\x1a\x12.paycore.v1.Posted\"?\x8a\xb5\x18.*\x04stop\x12&/v1/{account=accounts/*}/endpoint:stop\x9a\xb5\x18\t\n" +
-	"\aaccount\x12\x98\x01\n" +
-	"\x14RotateEndpointSecret\x12'.paycore.v1.RotateEndpointSecretRequest\x1a\x12.paycore.v1.Posted\"C\x8a\xb5\x182*\x06rotate\x12(/v1/{account=accounts/*}/endpoint:rotate\x9a\xb5\x18\t\n" +
-	"\aaccount\x12\x88\x01\n" +
+	"\x1e/v1/{parent=accounts/*}/events0\x01\x12}\n" +
+	"\vSetEndpoint\x12\x1e.paycore.v1.SetEndpointRequest\x1a\x12.paycore.v1.Posted\":\x8a\xb5\x18'\x12%/v1/{account=accounts/*}/endpoint:set\x9a\xb5\x18\v\n" +
+	"\aaccount8\x01\x12\x86\x01\n" +
+	"\fStopEndpoint\x12\x1f.paycore.v1.StopEndpointRequest\x1a\x12.paycore.v1.Posted\"A\x8a\xb5\x18.*\x04stop\x12&/v1/{account=accounts/*}/endpoint:stop\x9a\xb5\x18\v\n" +
+	"\aaccount8\x01\x12\x9a\x01\n" +
+	"\x14RotateEndpointSecret\x12'.paycore.v1.RotateEndpointSecretRequest\x1a\x12.paycore.v1.Posted\"E\x8a\xb5\x182*\x06rotate\x12(/v1/{account=accounts/*}/endpoint:rotate\x9a\xb5\x18\v\n" +
+	"\aaccount8\x01\x12\x88\x01\n" +
 	"\fReplayEvents\x12\x1f.paycore.v1.ReplayEventsRequest\x1a\x12.paycore.v1.Posted\"C\x8a\xb5\x182*\x06replay\x12(/v1/{account=accounts/*}/endpoint:replay\x9a\xb5\x18\t\n" +
 	"\aaccount\x12\x88\x01\n" +
 	"\vGetEndpoint\x12\x1e.paycore.v1.GetEndpointRequest\x1a\x14.paycore.v1.Endpoint\"C\x8a\xb5\x182*\rshow_endpoint\n" +
 	"!/v1/{account=accounts/*}/endpoint\x9a\xb5\x18\t\n" +
-	"\aaccount\x12\x9a\x01\n" +
-	"\x11GetEndpointSecret\x12$.paycore.v1.GetEndpointSecretRequest\x1a\x1a.paycore.v1.EndpointSecret\"C\x8a\xb5\x182*\x06secret\n" +
-	"(/v1/{account=accounts/*}/endpoint/secret\x9a\xb5\x18\t\n" +
-	"\aaccountB\"\n" +
+	"\aaccount\x12\x9c\x01\n" +
+	"\x11GetEndpointSecret\x12$.paycore.v1.GetEndpointSecretRequest\x1a\x1a.paycore.v1.EndpointSecret\"E\x8a\xb5\x182*\x06secret\n" +
+	"(/v1/{account=accounts/*}/endpoint/secret\x9a\xb5\x18\v\n" +
+	"\aaccount8\x01B\"\n" +
 	"\n" +
 	"paycore.v1Z\x14paycore/v1;paycorev1b\x06proto3"
 

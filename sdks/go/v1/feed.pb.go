@@ -514,6 +514,8 @@ type RotateTenantEndpointSecretRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys.
 	RevokeOldKeys bool `protobuf:"varint,2,opt,name=revoke_old_keys,json=revokeOldKeys,proto3" json:"revoke_old_keys,omitempty"`
+	// Keep the previous keys in use for 24 hours, because none has leaked. From feature level 6, one of the two must be set.
+	KeepOldKeys   bool `protobuf:"varint,3,opt,name=keep_old_keys,json=keepOldKeys,proto3" json:"keep_old_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -558,6 +560,13 @@ func (x *RotateTenantEndpointSecretRequest) GetIdempotencyKey() string {
 func (x *RotateTenantEndpointSecretRequest) GetRevokeOldKeys() bool {
 	if x != nil {
 		return x.RevokeOldKeys
+	}
+	return false
+}
+
+func (x *RotateTenantEndpointSecretRequest) GetKeepOldKeys() bool {
+	if x != nil {
+		return x.KeepOldKeys
 	}
 	return false
 }
@@ -865,10 +874,11 @@ const file_paycore_v1_feed_proto_rawDesc = "" +
 	"\fclear_header\x18\x05 \x01(\bR\vclearHeader\x12!\n" +
 	"\fclear_filter\x18\x06 \x01(\bR\vclearFilter\"D\n" +
 	"\x19StopTenantEndpointRequest\x12'\n" +
-	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\"t\n" +
+	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\"\x98\x01\n" +
 	"!RotateTenantEndpointSecretRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12&\n" +
-	"\x0frevoke_old_keys\x18\x02 \x01(\bR\rrevokeOldKeys\"\x87\x01\n" +
+	"\x0frevoke_old_keys\x18\x02 \x01(\bR\rrevokeOldKeys\x12\"\n" +
+	"\rkeep_old_keys\x18\x03 \x01(\bR\vkeepOldKeys\"\x87\x01\n" +
 	"\x19ReplayTenantEventsRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12A\n" +
 	"\n" +

@@ -96,7 +96,7 @@ type CreateOfferRequest struct {
 	ReceiverAccount string `protobuf:"bytes,3,opt,name=receiver_account,json=receiverAccount,proto3" json:"receiver_account,omitempty"`
 	// The amount.
 	Amount *Money `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+	// Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit. Other senders' limits
 	// always apply. Returning the offer does not restore the limit.
 	IsWithinLimits bool `protobuf:"varint,5,opt,name=is_within_limits,json=isWithinLimits,proto3" json:"is_within_limits,omitempty"`
 	unknownFields  protoimpl.UnknownFields

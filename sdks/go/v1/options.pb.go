@@ -221,8 +221,11 @@ type AccessRule struct {
 	OwnRows string `protobuf:"bytes,5,opt,name=own_rows,json=ownRows,proto3" json:"own_rows,omitempty"`
 	// A rejection gives only its code, because its details concern another account.
 	HidesRejectionDetails bool `protobuf:"varint,6,opt,name=hides_rejection_details,json=hidesRejectionDetails,proto3" json:"hides_rejection_details,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// Closes the method to a merchant key from before a restore, until the tenant confirms it. Set it unless the method
+	// only takes a payment, or reads what is no secret.
+	NeedsConfirmedKey bool `protobuf:"varint,7,opt,name=needs_confirmed_key,json=needsConfirmedKey,proto3" json:"needs_confirmed_key,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *AccessRule) Reset() {
@@ -293,6 +296,13 @@ func (x *AccessRule) GetOwnRows() string {
 func (x *AccessRule) GetHidesRejectionDetails() bool {
 	if x != nil {
 		return x.HidesRejectionDetails
+	}
+	return false
+}
+
+func (x *AccessRule) GetNeedsConfirmedKey() bool {
+	if x != nil {
+		return x.NeedsConfirmedKey
 	}
 	return false
 }
@@ -604,7 +614,7 @@ const file_paycore_v1_options_proto_rawDesc = "" +
 	"bodyKibMax\x12 \n" +
 	"\vhandwritten\x18\n" +
 	" \x01(\bR\vhandwrittenB\a\n" +
-	"\x05route\"\xb9\x01\n" +
+	"\x05route\"\xe9\x01\n" +
 	"\n" +
 	"AccessRule\x12\x10\n" +
 	"\x03own\x18\x01 \x03(\tR\x03own\x12\x1c\n" +
@@ -613,7 +623,8 @@ const file_paycore_v1_options_proto_rawDesc = "" +
 	"\x05unset\x18\x03 \x03(\tR\x05unset\x12\x12\n" +
 	"\x04only\x18\x04 \x03(\tR\x04only\x12\x19\n" +
 	"\bown_rows\x18\x05 \x01(\tR\aownRows\x126\n" +
-	"\x17hides_rejection_details\x18\x06 \x01(\bR\x15hidesRejectionDetails\"\xf8\x02\n" +
+	"\x17hides_rejection_details\x18\x06 \x01(\bR\x15hidesRejectionDetails\x12.\n" +
+	"\x13needs_confirmed_key\x18\a \x01(\bR\x11needsConfirmedKey\"\xf8\x02\n" +
 	"\tFieldRule\x12\x1a\n" +
 	"\brequired\x18\x01 \x01(\bR\brequired\x12\x1d\n" +
 	"\n" +

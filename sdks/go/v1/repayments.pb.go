@@ -1152,7 +1152,13 @@ type SuspenseCase struct {
 	// True for a receivable, false for a payable.
 	IsCollected bool `protobuf:"varint,5,opt,name=is_collected,json=isCollected,proto3" json:"is_collected,omitempty"`
 	// When it was booked, in log time.
-	BookTime      *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=book_time,json=bookTime,proto3" json:"book_time,omitempty"`
+	BookTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=book_time,json=bookTime,proto3" json:"book_time,omitempty"`
+	// The wallet of a payment that a restore has lost, if it is known: `accounts/acc_…`. Empty in the same cases as `bank`.
+	Account string `protobuf:"bytes,7,opt,name=account,proto3" json:"account,omitempty"`
+	// The tenant of `account`.
+	Tenant uint32 `protobuf:"varint,8,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Whether it is a refund that has reached the card. It is cleared when the merchant repeats the refund.
+	AwaitsRefund  bool `protobuf:"varint,9,opt,name=awaits_refund,json=awaitsRefund,proto3" json:"awaits_refund,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1229,6 +1235,320 @@ func (x *SuspenseCase) GetBookTime() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *SuspenseCase) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *SuspenseCase) GetTenant() uint32 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+func (x *SuspenseCase) GetAwaitsRefund() bool {
+	if x != nil {
+		return x.AwaitsRefund
+	}
+	return false
+}
+
+// Books a page of a bank's list after a restore.
+type RecoverCardsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bank's name in the cluster configuration.
+	Bank string `protobuf:"bytes,1,opt,name=bank,proto3" json:"bank,omitempty"`
+	// The previous page's `next_page_token`; empty for the first page.
+	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Opens the bank's cards without booking anything, for this reason, which the audit log records. A retry of a lost
+	// payment then uses the card again.
+	OpenAnyway    string `protobuf:"bytes,3,opt,name=open_anyway,json=openAnyway,proto3" json:"open_anyway,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecoverCardsRequest) Reset() {
+	*x = RecoverCardsRequest{}
+	mi := &file_paycore_v1_repayments_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoverCardsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoverCardsRequest) ProtoMessage() {}
+
+func (x *RecoverCardsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_repayments_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoverCardsRequest.ProtoReflect.Descriptor instead.
+func (*RecoverCardsRequest) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *RecoverCardsRequest) GetBank() string {
+	if x != nil {
+		return x.Bank
+	}
+	return ""
+}
+
+func (x *RecoverCardsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *RecoverCardsRequest) GetOpenAnyway() string {
+	if x != nil {
+		return x.OpenAnyway
+	}
+	return ""
+}
+
+// The result of one page of a recovery.
+type RecoverCardsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The banks whose cards still wait.
+	WaitingBanks []string `protobuf:"bytes,1,rep,name=waiting_banks,json=waitingBanks,proto3" json:"waiting_banks,omitempty"`
+	// The page's lost payments that were created again from their notes.
+	Recovered uint32 `protobuf:"varint,2,opt,name=recovered,proto3" json:"recovered,omitempty"`
+	// The page's lost payments that have no note.
+	WithoutNote uint32 `protobuf:"varint,3,opt,name=without_note,json=withoutNote,proto3" json:"without_note,omitempty"`
+	// What lost payments have in suspense. The last pages have these, so that they show the net result.
+	Cases []*SuspenseCase `protobuf:"bytes,4,rep,name=cases,proto3" json:"cases,omitempty"`
+	// Token for the next page; empty on the last page.
+	NextPageToken string `protobuf:"bytes,5,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// Whether the bank's debits are booked. With several banks, get this from each before you go on, so that the wallets
+	// have their money when the payouts are booked.
+	HasDebits bool `protobuf:"varint,6,opt,name=has_debits,json=hasDebits,proto3" json:"has_debits,omitempty"`
+	// The day whose file the bank has yet to deliver, such as `2026-12-31`. Its cards wait for that.
+	AwaitedFile string `protobuf:"bytes,7,opt,name=awaited_file,json=awaitedFile,proto3" json:"awaited_file,omitempty"`
+	// The page's recovered payments that have not reached their targets.
+	StrandedPayments []*StrandedPayment `protobuf:"bytes,8,rep,name=stranded_payments,json=strandedPayments,proto3" json:"stranded_payments,omitempty"`
+	// Each listed payment that cannot be booked, with the reason. The bank's cards keep waiting.
+	Unbookable []string `protobuf:"bytes,9,rep,name=unbookable,proto3" json:"unbookable,omitempty"`
+	// Whether the adapter has answered that it refuses the old cluster.
+	IsFenced bool `protobuf:"varint,10,opt,name=is_fenced,json=isFenced,proto3" json:"is_fenced,omitempty"`
+	// The banks whose lost payments are not booked: those that wait, and those that were opened anyway.
+	UnbookedBanks []string `protobuf:"bytes,11,rep,name=unbooked_banks,json=unbookedBanks,proto3" json:"unbooked_banks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecoverCardsResponse) Reset() {
+	*x = RecoverCardsResponse{}
+	mi := &file_paycore_v1_repayments_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoverCardsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoverCardsResponse) ProtoMessage() {}
+
+func (x *RecoverCardsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_repayments_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoverCardsResponse.ProtoReflect.Descriptor instead.
+func (*RecoverCardsResponse) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *RecoverCardsResponse) GetWaitingBanks() []string {
+	if x != nil {
+		return x.WaitingBanks
+	}
+	return nil
+}
+
+func (x *RecoverCardsResponse) GetRecovered() uint32 {
+	if x != nil {
+		return x.Recovered
+	}
+	return 0
+}
+
+func (x *RecoverCardsResponse) GetWithoutNote() uint32 {
+	if x != nil {
+		return x.WithoutNote
+	}
+	return 0
+}
+
+func (x *RecoverCardsResponse) GetCases() []*SuspenseCase {
+	if x != nil {
+		return x.Cases
+	}
+	return nil
+}
+
+func (x *RecoverCardsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *RecoverCardsResponse) GetHasDebits() bool {
+	if x != nil {
+		return x.HasDebits
+	}
+	return false
+}
+
+func (x *RecoverCardsResponse) GetAwaitedFile() string {
+	if x != nil {
+		return x.AwaitedFile
+	}
+	return ""
+}
+
+func (x *RecoverCardsResponse) GetStrandedPayments() []*StrandedPayment {
+	if x != nil {
+		return x.StrandedPayments
+	}
+	return nil
+}
+
+func (x *RecoverCardsResponse) GetUnbookable() []string {
+	if x != nil {
+		return x.Unbookable
+	}
+	return nil
+}
+
+func (x *RecoverCardsResponse) GetIsFenced() bool {
+	if x != nil {
+		return x.IsFenced
+	}
+	return false
+}
+
+func (x *RecoverCardsResponse) GetUnbookedBanks() []string {
+	if x != nil {
+		return x.UnbookedBanks
+	}
+	return nil
+}
+
+// A recovered card payment that has not reached its target.
+type StrandedPayment struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The payment: `rep_…`.
+	Reference string `protobuf:"bytes,1,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The tenant of `account`.
+	Tenant uint32 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The wallet: `accounts/acc_…`.
+	Account string `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
+	// Its payee, such as `charges/chg_…`, or the wallet or credit line that is missing.
+	Target string `protobuf:"bytes,4,opt,name=target,proto3" json:"target,omitempty"`
+	// The amount.
+	Amount *Money `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
+	// Until when it waits for its target to be created again. Absent if the payee has refused it, and the money is in the wallet.
+	WaitEndTime   *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=wait_end_time,json=waitEndTime,proto3" json:"wait_end_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StrandedPayment) Reset() {
+	*x = StrandedPayment{}
+	mi := &file_paycore_v1_repayments_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StrandedPayment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StrandedPayment) ProtoMessage() {}
+
+func (x *StrandedPayment) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_repayments_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StrandedPayment.ProtoReflect.Descriptor instead.
+func (*StrandedPayment) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *StrandedPayment) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
+func (x *StrandedPayment) GetTenant() uint32 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+func (x *StrandedPayment) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *StrandedPayment) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *StrandedPayment) GetAmount() *Money {
+	if x != nil {
+		return x.Amount
+	}
+	return nil
+}
+
+func (x *StrandedPayment) GetWaitEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.WaitEndTime
+	}
+	return nil
+}
+
 // Reports a bank's total collections or payouts for a business day.
 type SettleBankDayRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1248,7 +1568,7 @@ type SettleBankDayRequest struct {
 
 func (x *SettleBankDayRequest) Reset() {
 	*x = SettleBankDayRequest{}
-	mi := &file_paycore_v1_repayments_proto_msgTypes[13]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1580,7 @@ func (x *SettleBankDayRequest) String() string {
 func (*SettleBankDayRequest) ProtoMessage() {}
 
 func (x *SettleBankDayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_repayments_proto_msgTypes[13]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1593,7 @@ func (x *SettleBankDayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleBankDayRequest.ProtoReflect.Descriptor instead.
 func (*SettleBankDayRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{13}
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SettleBankDayRequest) GetIdempotencyKey() string {
@@ -1324,7 +1644,7 @@ type RepaymentProgress struct {
 
 func (x *RepaymentProgress) Reset() {
 	*x = RepaymentProgress{}
-	mi := &file_paycore_v1_repayments_proto_msgTypes[14]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1336,7 +1656,7 @@ func (x *RepaymentProgress) String() string {
 func (*RepaymentProgress) ProtoMessage() {}
 
 func (x *RepaymentProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_repayments_proto_msgTypes[14]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1349,7 +1669,7 @@ func (x *RepaymentProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepaymentProgress.ProtoReflect.Descriptor instead.
 func (*RepaymentProgress) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{14}
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RepaymentProgress) GetStage() RepaymentStage {
@@ -1411,7 +1731,7 @@ type Repayment struct {
 
 func (x *Repayment) Reset() {
 	*x = Repayment{}
-	mi := &file_paycore_v1_repayments_proto_msgTypes[15]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1743,7 @@ func (x *Repayment) String() string {
 func (*Repayment) ProtoMessage() {}
 
 func (x *Repayment) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_repayments_proto_msgTypes[15]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1756,7 @@ func (x *Repayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repayment.ProtoReflect.Descriptor instead.
 func (*Repayment) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{15}
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Repayment) GetName() string {
@@ -1566,7 +1886,7 @@ type GetCardFeeRequest struct {
 
 func (x *GetCardFeeRequest) Reset() {
 	*x = GetCardFeeRequest{}
-	mi := &file_paycore_v1_repayments_proto_msgTypes[16]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1898,7 @@ func (x *GetCardFeeRequest) String() string {
 func (*GetCardFeeRequest) ProtoMessage() {}
 
 func (x *GetCardFeeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_repayments_proto_msgTypes[16]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1911,7 @@ func (x *GetCardFeeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCardFeeRequest.ProtoReflect.Descriptor instead.
 func (*GetCardFeeRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{16}
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetCardFeeRequest) GetAccount() string {
@@ -1634,7 +1954,7 @@ type CardFee struct {
 
 func (x *CardFee) Reset() {
 	*x = CardFee{}
-	mi := &file_paycore_v1_repayments_proto_msgTypes[17]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1646,7 +1966,7 @@ func (x *CardFee) String() string {
 func (*CardFee) ProtoMessage() {}
 
 func (x *CardFee) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_repayments_proto_msgTypes[17]
+	mi := &file_paycore_v1_repayments_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1659,7 +1979,7 @@ func (x *CardFee) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CardFee.ProtoReflect.Descriptor instead.
 func (*CardFee) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{17}
+	return file_paycore_v1_repayments_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CardFee) GetFee() *Money {
@@ -1773,14 +2093,46 @@ const file_paycore_v1_repayments_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"\x82\x01\n" +
 	"\x14ListSuspenseResponse\x12.\n" +
 	"\x05cases\x18\x01 \x03(\v2\x18.paycore.v1.SuspenseCaseR\x05cases\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken:\x12\x8a\xb5\x18\x0e\x12\fSuspenseList\"\xfb\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken:\x12\x8a\xb5\x18\x0e\x12\fSuspenseList\"\xea\x02\n" +
 	"\fSuspenseCase\x12\x1c\n" +
 	"\treference\x18\x01 \x01(\tR\treference\x12\x1a\n" +
 	"\x04bank\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\x04bank\x12\x1a\n" +
 	"\x04card\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\x04card\x121\n" +
 	"\x06amount\x18\x04 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12!\n" +
 	"\fis_collected\x18\x05 \x01(\bR\visCollected\x12?\n" +
-	"\tbook_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\b\x01R\bbookTime\"\xe7\x01\n" +
+	"\tbook_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\b\x01R\bbookTime\x12 \n" +
+	"\aaccount\x18\a \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\aaccount\x12\x1e\n" +
+	"\x06tenant\x18\b \x01(\rB\x06\x8a\xb5\x18\x02\x10\x01R\x06tenant\x12+\n" +
+	"\rawaits_refund\x18\t \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\fawaitsRefund\"i\n" +
+	"\x13RecoverCardsRequest\x12\x12\n" +
+	"\x04bank\x18\x01 \x01(\tR\x04bank\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x1f\n" +
+	"\vopen_anyway\x18\x03 \x01(\tR\n" +
+	"openAnyway\"\xcc\x03\n" +
+	"\x14RecoverCardsResponse\x12#\n" +
+	"\rwaiting_banks\x18\x01 \x03(\tR\fwaitingBanks\x12\x1c\n" +
+	"\trecovered\x18\x02 \x01(\rR\trecovered\x12!\n" +
+	"\fwithout_note\x18\x03 \x01(\rR\vwithoutNote\x12.\n" +
+	"\x05cases\x18\x04 \x03(\v2\x18.paycore.v1.SuspenseCaseR\x05cases\x12&\n" +
+	"\x0fnext_page_token\x18\x05 \x01(\tR\rnextPageToken\x12\x1d\n" +
+	"\n" +
+	"has_debits\x18\x06 \x01(\bR\thasDebits\x12)\n" +
+	"\fawaited_file\x18\a \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\vawaitedFile\x12H\n" +
+	"\x11stranded_payments\x18\b \x03(\v2\x1b.paycore.v1.StrandedPaymentR\x10strandedPayments\x12\x1e\n" +
+	"\n" +
+	"unbookable\x18\t \x03(\tR\n" +
+	"unbookable\x12\x1b\n" +
+	"\tis_fenced\x18\n" +
+	" \x01(\bR\bisFenced\x12%\n" +
+	"\x0eunbooked_banks\x18\v \x03(\tR\runbookedBanks\"\xec\x01\n" +
+	"\x0fStrandedPayment\x12\x1c\n" +
+	"\treference\x18\x01 \x01(\tR\treference\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\rR\x06tenant\x12\x18\n" +
+	"\aaccount\x18\x03 \x01(\tR\aaccount\x12\x16\n" +
+	"\x06target\x18\x04 \x01(\tR\x06target\x121\n" +
+	"\x06amount\x18\x05 \x01(\v2\x11.paycore.v1.MoneyB\x06\x8a\xb5\x18\x02\b\x01R\x06amount\x12>\n" +
+	"\rwait_end_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\vwaitEndTime\"\xe7\x01\n" +
 	"\x14SettleBankDayRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x1a\n" +
 	"\x04bank\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x04bank\x128\n" +
@@ -1848,7 +2200,7 @@ const file_paycore_v1_repayments_proto_rawDesc = "" +
 	"\x19REPAYMENT_STAGE_UNDER_WAY\x10\x03\x12\x1a\n" +
 	"\x16REPAYMENT_STAGE_PAYING\x10\x04\x12\x18\n" +
 	"\x14REPAYMENT_STAGE_DONE\x10\x05\x12\x1c\n" +
-	"\x18REPAYMENT_STAGE_REFUNDED\x10\x062\xc9\v\n" +
+	"\x18REPAYMENT_STAGE_REFUNDED\x10\x062\xba\f\n" +
 	"\n" +
 	"Repayments\x12\x85\x01\n" +
 	"\x0fCreateRepayment\x12\".paycore.v1.CreateRepaymentRequest\x1a\x12.paycore.v1.Posted\":\x8a\xb5\x18\x12 \x01\x12\x0e/v1/repayments\x92\xb5\x18 \n" +
@@ -1874,7 +2226,8 @@ const file_paycore_v1_repayments_proto_rawDesc = "" +
 	"\rClearSuspense\x12 .paycore.v1.ClearSuspenseRequest\x1a\x12.paycore.v1.Posted\"\x1a\x8a\xb5\x18\x16 \x01\x12\x12/v1/suspense:clear\x12e\n" +
 	"\fListSuspense\x12\x1f.paycore.v1.ListSuspenseRequest\x1a .paycore.v1.ListSuspenseResponse\"\x12\x8a\xb5\x18\x0e\n" +
 	"\f/v1/suspense\x12c\n" +
-	"\rSettleBankDay\x12 .paycore.v1.SettleBankDayRequest\x1a\x12.paycore.v1.Posted\"\x1c\x8a\xb5\x18\x18 \x01\x12\x14/v1/bank-settlementsB\"\n" +
+	"\rSettleBankDay\x12 .paycore.v1.SettleBankDayRequest\x1a\x12.paycore.v1.Posted\"\x1c\x8a\xb5\x18\x18 \x01\x12\x14/v1/bank-settlements\x12o\n" +
+	"\fRecoverCards\x12\x1f.paycore.v1.RecoverCardsRequest\x1a .paycore.v1.RecoverCardsResponse\"\x1c\x8a\xb5\x18\x18\x12\x16/v1/repayments:recoverB\"\n" +
 	"\n" +
 	"paycore.v1Z\x14paycore/v1;paycorev1b\x06proto3"
 
@@ -1891,7 +2244,7 @@ func file_paycore_v1_repayments_proto_rawDescGZIP() []byte {
 }
 
 var file_paycore_v1_repayments_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_paycore_v1_repayments_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_paycore_v1_repayments_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_paycore_v1_repayments_proto_goTypes = []any{
 	(RepaymentPortion)(0),           // 0: paycore.v1.RepaymentPortion
 	(BankVerdict)(0),                // 1: paycore.v1.BankVerdict
@@ -1910,75 +2263,84 @@ var file_paycore_v1_repayments_proto_goTypes = []any{
 	(*ListSuspenseRequest)(nil),     // 14: paycore.v1.ListSuspenseRequest
 	(*ListSuspenseResponse)(nil),    // 15: paycore.v1.ListSuspenseResponse
 	(*SuspenseCase)(nil),            // 16: paycore.v1.SuspenseCase
-	(*SettleBankDayRequest)(nil),    // 17: paycore.v1.SettleBankDayRequest
-	(*RepaymentProgress)(nil),       // 18: paycore.v1.RepaymentProgress
-	(*Repayment)(nil),               // 19: paycore.v1.Repayment
-	(*GetCardFeeRequest)(nil),       // 20: paycore.v1.GetCardFeeRequest
-	(*CardFee)(nil),                 // 21: paycore.v1.CardFee
-	(*Money)(nil),                   // 22: paycore.v1.Money
-	(*timestamppb.Timestamp)(nil),   // 23: google.protobuf.Timestamp
-	(*Position)(nil),                // 24: paycore.v1.Position
-	(RepaymentKind)(0),              // 25: paycore.v1.RepaymentKind
-	(*Posted)(nil),                  // 26: paycore.v1.Posted
+	(*RecoverCardsRequest)(nil),     // 17: paycore.v1.RecoverCardsRequest
+	(*RecoverCardsResponse)(nil),    // 18: paycore.v1.RecoverCardsResponse
+	(*StrandedPayment)(nil),         // 19: paycore.v1.StrandedPayment
+	(*SettleBankDayRequest)(nil),    // 20: paycore.v1.SettleBankDayRequest
+	(*RepaymentProgress)(nil),       // 21: paycore.v1.RepaymentProgress
+	(*Repayment)(nil),               // 22: paycore.v1.Repayment
+	(*GetCardFeeRequest)(nil),       // 23: paycore.v1.GetCardFeeRequest
+	(*CardFee)(nil),                 // 24: paycore.v1.CardFee
+	(*Money)(nil),                   // 25: paycore.v1.Money
+	(*timestamppb.Timestamp)(nil),   // 26: google.protobuf.Timestamp
+	(*Position)(nil),                // 27: paycore.v1.Position
+	(RepaymentKind)(0),              // 28: paycore.v1.RepaymentKind
+	(*Posted)(nil),                  // 29: paycore.v1.Posted
 }
 var file_paycore_v1_repayments_proto_depIdxs = []int32{
-	22, // 0: paycore.v1.CreateRepaymentRequest.amount:type_name -> paycore.v1.Money
+	25, // 0: paycore.v1.CreateRepaymentRequest.amount:type_name -> paycore.v1.Money
 	0,  // 1: paycore.v1.CreateRepaymentRequest.portion:type_name -> paycore.v1.RepaymentPortion
-	22, // 2: paycore.v1.CreateTopUpRequest.amount:type_name -> paycore.v1.Money
-	22, // 3: paycore.v1.CreateWithdrawalRequest.amount:type_name -> paycore.v1.Money
-	19, // 4: paycore.v1.ListRepaymentsResponse.repayments:type_name -> paycore.v1.Repayment
+	25, // 2: paycore.v1.CreateTopUpRequest.amount:type_name -> paycore.v1.Money
+	25, // 3: paycore.v1.CreateWithdrawalRequest.amount:type_name -> paycore.v1.Money
+	22, // 4: paycore.v1.ListRepaymentsResponse.repayments:type_name -> paycore.v1.Repayment
 	1,  // 5: paycore.v1.ResolveRepaymentRequest.verdict:type_name -> paycore.v1.BankVerdict
-	22, // 6: paycore.v1.WriteDownPaymentRequest.amount:type_name -> paycore.v1.Money
+	25, // 6: paycore.v1.WriteDownPaymentRequest.amount:type_name -> paycore.v1.Money
 	16, // 7: paycore.v1.ListSuspenseResponse.cases:type_name -> paycore.v1.SuspenseCase
-	22, // 8: paycore.v1.SuspenseCase.amount:type_name -> paycore.v1.Money
-	23, // 9: paycore.v1.SuspenseCase.book_time:type_name -> google.protobuf.Timestamp
-	22, // 10: paycore.v1.SettleBankDayRequest.amount:type_name -> paycore.v1.Money
-	3,  // 11: paycore.v1.RepaymentProgress.stage:type_name -> paycore.v1.RepaymentStage
-	23, // 12: paycore.v1.RepaymentProgress.reach_time:type_name -> google.protobuf.Timestamp
-	22, // 13: paycore.v1.Repayment.amount:type_name -> paycore.v1.Money
-	2,  // 14: paycore.v1.Repayment.state:type_name -> paycore.v1.RepaymentState
-	23, // 15: paycore.v1.Repayment.pay_time:type_name -> google.protobuf.Timestamp
-	24, // 16: paycore.v1.Repayment.position:type_name -> paycore.v1.Position
-	25, // 17: paycore.v1.Repayment.kind:type_name -> paycore.v1.RepaymentKind
-	22, // 18: paycore.v1.Repayment.fee:type_name -> paycore.v1.Money
-	18, // 19: paycore.v1.Repayment.progress:type_name -> paycore.v1.RepaymentProgress
-	23, // 20: paycore.v1.Repayment.manual_time:type_name -> google.protobuf.Timestamp
-	0,  // 21: paycore.v1.Repayment.portion:type_name -> paycore.v1.RepaymentPortion
-	25, // 22: paycore.v1.GetCardFeeRequest.kind:type_name -> paycore.v1.RepaymentKind
-	22, // 23: paycore.v1.CardFee.fee:type_name -> paycore.v1.Money
-	22, // 24: paycore.v1.CardFee.free_quota:type_name -> paycore.v1.Money
-	22, // 25: paycore.v1.CardFee.free_left:type_name -> paycore.v1.Money
-	22, // 26: paycore.v1.CardFee.payment_max:type_name -> paycore.v1.Money
-	22, // 27: paycore.v1.CardFee.others_payment_max:type_name -> paycore.v1.Money
-	4,  // 28: paycore.v1.Repayments.CreateRepayment:input_type -> paycore.v1.CreateRepaymentRequest
-	5,  // 29: paycore.v1.Repayments.CreateTopUp:input_type -> paycore.v1.CreateTopUpRequest
-	6,  // 30: paycore.v1.Repayments.CreateWithdrawal:input_type -> paycore.v1.CreateWithdrawalRequest
-	20, // 31: paycore.v1.Repayments.GetCardFee:input_type -> paycore.v1.GetCardFeeRequest
-	7,  // 32: paycore.v1.Repayments.GetRepayment:input_type -> paycore.v1.GetRepaymentRequest
-	8,  // 33: paycore.v1.Repayments.ListRepayments:input_type -> paycore.v1.ListRepaymentsRequest
-	10, // 34: paycore.v1.Repayments.ResolveRepayment:input_type -> paycore.v1.ResolveRepaymentRequest
-	11, // 35: paycore.v1.Repayments.WriteDownPayment:input_type -> paycore.v1.WriteDownPaymentRequest
-	12, // 36: paycore.v1.Repayments.CorrectRepayment:input_type -> paycore.v1.CorrectRepaymentRequest
-	13, // 37: paycore.v1.Repayments.ClearSuspense:input_type -> paycore.v1.ClearSuspenseRequest
-	14, // 38: paycore.v1.Repayments.ListSuspense:input_type -> paycore.v1.ListSuspenseRequest
-	17, // 39: paycore.v1.Repayments.SettleBankDay:input_type -> paycore.v1.SettleBankDayRequest
-	26, // 40: paycore.v1.Repayments.CreateRepayment:output_type -> paycore.v1.Posted
-	26, // 41: paycore.v1.Repayments.CreateTopUp:output_type -> paycore.v1.Posted
-	26, // 42: paycore.v1.Repayments.CreateWithdrawal:output_type -> paycore.v1.Posted
-	21, // 43: paycore.v1.Repayments.GetCardFee:output_type -> paycore.v1.CardFee
-	19, // 44: paycore.v1.Repayments.GetRepayment:output_type -> paycore.v1.Repayment
-	9,  // 45: paycore.v1.Repayments.ListRepayments:output_type -> paycore.v1.ListRepaymentsResponse
-	26, // 46: paycore.v1.Repayments.ResolveRepayment:output_type -> paycore.v1.Posted
-	26, // 47: paycore.v1.Repayments.WriteDownPayment:output_type -> paycore.v1.Posted
-	26, // 48: paycore.v1.Repayments.CorrectRepayment:output_type -> paycore.v1.Posted
-	26, // 49: paycore.v1.Repayments.ClearSuspense:output_type -> paycore.v1.Posted
-	15, // 50: paycore.v1.Repayments.ListSuspense:output_type -> paycore.v1.ListSuspenseResponse
-	26, // 51: paycore.v1.Repayments.SettleBankDay:output_type -> paycore.v1.Posted
-	40, // [40:52] is the sub-list for method output_type
-	28, // [28:40] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	25, // 8: paycore.v1.SuspenseCase.amount:type_name -> paycore.v1.Money
+	26, // 9: paycore.v1.SuspenseCase.book_time:type_name -> google.protobuf.Timestamp
+	16, // 10: paycore.v1.RecoverCardsResponse.cases:type_name -> paycore.v1.SuspenseCase
+	19, // 11: paycore.v1.RecoverCardsResponse.stranded_payments:type_name -> paycore.v1.StrandedPayment
+	25, // 12: paycore.v1.StrandedPayment.amount:type_name -> paycore.v1.Money
+	26, // 13: paycore.v1.StrandedPayment.wait_end_time:type_name -> google.protobuf.Timestamp
+	25, // 14: paycore.v1.SettleBankDayRequest.amount:type_name -> paycore.v1.Money
+	3,  // 15: paycore.v1.RepaymentProgress.stage:type_name -> paycore.v1.RepaymentStage
+	26, // 16: paycore.v1.RepaymentProgress.reach_time:type_name -> google.protobuf.Timestamp
+	25, // 17: paycore.v1.Repayment.amount:type_name -> paycore.v1.Money
+	2,  // 18: paycore.v1.Repayment.state:type_name -> paycore.v1.RepaymentState
+	26, // 19: paycore.v1.Repayment.pay_time:type_name -> google.protobuf.Timestamp
+	27, // 20: paycore.v1.Repayment.position:type_name -> paycore.v1.Position
+	28, // 21: paycore.v1.Repayment.kind:type_name -> paycore.v1.RepaymentKind
+	25, // 22: paycore.v1.Repayment.fee:type_name -> paycore.v1.Money
+	21, // 23: paycore.v1.Repayment.progress:type_name -> paycore.v1.RepaymentProgress
+	26, // 24: paycore.v1.Repayment.manual_time:type_name -> google.protobuf.Timestamp
+	0,  // 25: paycore.v1.Repayment.portion:type_name -> paycore.v1.RepaymentPortion
+	28, // 26: paycore.v1.GetCardFeeRequest.kind:type_name -> paycore.v1.RepaymentKind
+	25, // 27: paycore.v1.CardFee.fee:type_name -> paycore.v1.Money
+	25, // 28: paycore.v1.CardFee.free_quota:type_name -> paycore.v1.Money
+	25, // 29: paycore.v1.CardFee.free_left:type_name -> paycore.v1.Money
+	25, // 30: paycore.v1.CardFee.payment_max:type_name -> paycore.v1.Money
+	25, // 31: paycore.v1.CardFee.others_payment_max:type_name -> paycore.v1.Money
+	4,  // 32: paycore.v1.Repayments.CreateRepayment:input_type -> paycore.v1.CreateRepaymentRequest
+	5,  // 33: paycore.v1.Repayments.CreateTopUp:input_type -> paycore.v1.CreateTopUpRequest
+	6,  // 34: paycore.v1.Repayments.CreateWithdrawal:input_type -> paycore.v1.CreateWithdrawalRequest
+	23, // 35: paycore.v1.Repayments.GetCardFee:input_type -> paycore.v1.GetCardFeeRequest
+	7,  // 36: paycore.v1.Repayments.GetRepayment:input_type -> paycore.v1.GetRepaymentRequest
+	8,  // 37: paycore.v1.Repayments.ListRepayments:input_type -> paycore.v1.ListRepaymentsRequest
+	10, // 38: paycore.v1.Repayments.ResolveRepayment:input_type -> paycore.v1.ResolveRepaymentRequest
+	11, // 39: paycore.v1.Repayments.WriteDownPayment:input_type -> paycore.v1.WriteDownPaymentRequest
+	12, // 40: paycore.v1.Repayments.CorrectRepayment:input_type -> paycore.v1.CorrectRepaymentRequest
+	13, // 41: paycore.v1.Repayments.ClearSuspense:input_type -> paycore.v1.ClearSuspenseRequest
+	14, // 42: paycore.v1.Repayments.ListSuspense:input_type -> paycore.v1.ListSuspenseRequest
+	20, // 43: paycore.v1.Repayments.SettleBankDay:input_type -> paycore.v1.SettleBankDayRequest
+	17, // 44: paycore.v1.Repayments.RecoverCards:input_type -> paycore.v1.RecoverCardsRequest
+	29, // 45: paycore.v1.Repayments.CreateRepayment:output_type -> paycore.v1.Posted
+	29, // 46: paycore.v1.Repayments.CreateTopUp:output_type -> paycore.v1.Posted
+	29, // 47: paycore.v1.Repayments.CreateWithdrawal:output_type -> paycore.v1.Posted
+	24, // 48: paycore.v1.Repayments.GetCardFee:output_type -> paycore.v1.CardFee
+	22, // 49: paycore.v1.Repayments.GetRepayment:output_type -> paycore.v1.Repayment
+	9,  // 50: paycore.v1.Repayments.ListRepayments:output_type -> paycore.v1.ListRepaymentsResponse
+	29, // 51: paycore.v1.Repayments.ResolveRepayment:output_type -> paycore.v1.Posted
+	29, // 52: paycore.v1.Repayments.WriteDownPayment:output_type -> paycore.v1.Posted
+	29, // 53: paycore.v1.Repayments.CorrectRepayment:output_type -> paycore.v1.Posted
+	29, // 54: paycore.v1.Repayments.ClearSuspense:output_type -> paycore.v1.Posted
+	15, // 55: paycore.v1.Repayments.ListSuspense:output_type -> paycore.v1.ListSuspenseResponse
+	29, // 56: paycore.v1.Repayments.SettleBankDay:output_type -> paycore.v1.Posted
+	18, // 57: paycore.v1.Repayments.RecoverCards:output_type -> paycore.v1.RecoverCardsResponse
+	45, // [45:58] is the sub-list for method output_type
+	32, // [32:45] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_repayments_proto_init() }
@@ -1996,7 +2358,7 @@ func file_paycore_v1_repayments_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_repayments_proto_rawDesc), len(file_paycore_v1_repayments_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   18,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

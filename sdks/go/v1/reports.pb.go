@@ -32,7 +32,7 @@ type GetTrialBalanceRequest struct {
 	// The business day at whose end the balances stand. Defaults to today, which means now.
 	To string `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
 	// A metadata key. The accounts that have it get one line for each of its values. In a closed period, their
-	// values at its closing count.
+	// values at its closing count. Erased wallets have the value `(erased)`.
 	GroupBy string `protobuf:"bytes,3,opt,name=group_by,json=groupBy,proto3" json:"group_by,omitempty"`
 	// If the archive cannot be read, leave out the postings before the first day instead of failing with
 	// `ARCHIVE_UNAVAILABLE`. Such a report checks nothing.

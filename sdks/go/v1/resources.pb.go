@@ -733,6 +733,9 @@ type Account struct {
 	ExactKind string `protobuf:"bytes,100,opt,name=exact_kind,json=exactKind,proto3" json:"exact_kind,omitempty"`
 	// How far it may go below zero. Only overdraft and external accounts have one.
 	OverdraftLimit *Money `protobuf:"bytes,110,opt,name=overdraft_limit,json=overdraftLimit,proto3" json:"overdraft_limit,omitempty"`
+	// The reference that credits a bank transfer to this account: `RF` and 18 characters, by ISO 11649. It never changes. Only wallets
+	// and overdraft accounts have one.
+	WireReference string `protobuf:"bytes,120,opt,name=wire_reference,json=wireReference,proto3" json:"wire_reference,omitempty"`
 	// The log position that this response reflects.
 	Position *Position `protobuf:"bytes,11,opt,name=position,proto3" json:"position,omitempty"`
 	// The memo that it was opened with. Never set by `ReadAll`.
@@ -862,6 +865,13 @@ func (x *Account) GetOverdraftLimit() *Money {
 		return x.OverdraftLimit
 	}
 	return nil
+}
+
+func (x *Account) GetWireReference() string {
+	if x != nil {
+		return x.WireReference
+	}
+	return ""
 }
 
 func (x *Account) GetPosition() *Position {
@@ -1300,7 +1310,7 @@ const file_paycore_v1_resources_proto_rawDesc = "" +
 	"\blog_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\b\x01R\alogTime\"l\n" +
 	"\x06Freeze\x123\n" +
 	"\tauthority\x18\x01 \x01(\x0e2\x15.paycore.v1.AuthorityR\tauthority\x12-\n" +
-	"\x05scope\x18\x02 \x01(\x0e2\x17.paycore.v1.FreezeScopeR\x05scope\"\xa7\x06\n" +
+	"\x05scope\x18\x02 \x01(\x0e2\x17.paycore.v1.FreezeScopeR\x05scope\"\xd6\x06\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x17.paycore.v1.AccountKindR\x04kind\x12.\n" +
@@ -1317,7 +1327,8 @@ const file_paycore_v1_resources_proto_rawDesc = "" +
 	"\fis_protected\x18- \x01(\bR\visProtected\x12%\n" +
 	"\n" +
 	"exact_kind\x18d \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\texactKind\x12:\n" +
-	"\x0foverdraft_limit\x18n \x01(\v2\x11.paycore.v1.MoneyR\x0eoverdraftLimit\x128\n" +
+	"\x0foverdraft_limit\x18n \x01(\v2\x11.paycore.v1.MoneyR\x0eoverdraftLimit\x12-\n" +
+	"\x0ewire_reference\x18x \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\rwireReference\x128\n" +
 	"\bposition\x18\v \x01(\v2\x14.paycore.v1.PositionB\x06\x8a\xb5\x18\x02\b\x01R\bposition\x12\x1a\n" +
 	"\x04memo\x18\x1e \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\x04memo\x12G\n" +
 	"\bmetadata\x18\x1f \x03(\v2!.paycore.v1.Account.MetadataEntryB\b\x8a\xb5\x18\x04\x10\x01`\x01R\bmetadata\x1a;\n" +

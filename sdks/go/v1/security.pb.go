@@ -416,7 +416,7 @@ func (x *PasswordStatus) GetUnlockTime() *timestamppb.Timestamp {
 	return nil
 }
 
-// A decision of the risk engine.
+// A decision of the risk engine, or a payment that a rule has stopped.
 type RiskDecision struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `allowed`, `allowed_by_default`, `challenged`, `held` or `denied`.
@@ -426,7 +426,9 @@ type RiskDecision struct {
 	// The transfer, hold, order or card, or else `requests/` and the key that the engine was sent.
 	Subject string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
 	// The amount of a challenged or held payment.
-	Amount        *Money `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	Amount *Money `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	// Why a rule stopped it: `reported_payee`, `new_device`, `unusual_amount`, `frequency` or `other`. Empty if the risk engine decided.
+	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -489,6 +491,13 @@ func (x *RiskDecision) GetAmount() *Money {
 	return nil
 }
 
+func (x *RiskDecision) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 var File_paycore_v1_security_proto protoreflect.FileDescriptor
 
 const file_paycore_v1_security_proto_rawDesc = "" +
@@ -526,13 +535,14 @@ const file_paycore_v1_security_proto_rawDesc = "" +
 	"\x06is_set\x18\x01 \x01(\bR\x05isSet\x12#\n" +
 	"\rattempts_left\x18\x02 \x01(\rR\fattemptsLeft\x12;\n" +
 	"\vunlock_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"unlockTime\"\xaa\x01\n" +
+	"unlockTime\"\xca\x01\n" +
 	"\fRiskDecision\x12\x18\n" +
 	"\averdict\x18\x01 \x01(\tR\averdict\x12;\n" +
 	"\vdecide_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"decideTime\x12\x18\n" +
 	"\asubject\x18\x03 \x01(\tR\asubject\x12)\n" +
-	"\x06amount\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06amount2\x98\x01\n" +
+	"\x06amount\x18\x04 \x01(\v2\x11.paycore.v1.MoneyR\x06amount\x12\x1e\n" +
+	"\x06reason\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\x06reason2\x98\x01\n" +
 	"\bSecurity\x12\x8b\x01\n" +
 	"\x11GetSecurityStatus\x12$.paycore.v1.GetSecurityStatusRequest\x1a\x1a.paycore.v1.SecurityStatus\"4\x8a\xb5\x18#\n" +
 	"!/v1/{account=accounts/*}/security\x92\xb5\x18\t\n" +

@@ -2507,23 +2507,23 @@ const file_paycore_v1_service_orders_proto_rawDesc = "" +
 	"\x1dSERVICE_ORDER_STATE_COMPLETED\x10\x03\x12\x1c\n" +
 	"\x18SERVICE_ORDER_STATE_DONE\x10\x04\x12\x1f\n" +
 	"\x1bSERVICE_ORDER_STATE_REVOKED\x10\x05\x12\x1f\n" +
-	"\x1bSERVICE_ORDER_STATE_EXPIRED\x10\x062\xdb\x16\n" +
+	"\x1bSERVICE_ORDER_STATE_EXPIRED\x10\x062\xe3\x16\n" +
 	"\rServiceOrders\x12\x89\x01\n" +
 	"\x12CreateServiceOrder\x12%.paycore.v1.CreateServiceOrderRequest\x1a\x12.paycore.v1.Posted\"8\x8a\xb5\x18\x16 \x01\x12\x12/v1/service-orders\x9a\xb5\x18\x1a\n" +
 	"\x18service.merchant_account\x12\xa9\x01\n" +
 	"\x13ConfirmServiceOrder\x12&.paycore.v1.ConfirmServiceOrderRequest\x1a\x12.paycore.v1.Posted\"V\x8a\xb5\x18%\x12#/v1/{name=service-orders/*}:confirm\x92\xb5\x18)\n" +
-	"\x10customer_account\x12\x15name.customer_account\x12\x94\x01\n" +
-	"\x12CancelServiceOrder\x12%.paycore.v1.CancelServiceOrderRequest\x1a\x12.paycore.v1.Posted\"C\x8a\xb5\x18$\x12\"/v1/{name=service-orders/*}:cancel\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12\x9a\x01\n" +
+	"\x10customer_account\x12\x15name.customer_account\x12\x96\x01\n" +
+	"\x12CancelServiceOrder\x12%.paycore.v1.CancelServiceOrderRequest\x1a\x12.paycore.v1.Posted\"E\x8a\xb5\x18$\x12\"/v1/{name=service-orders/*}:cancel\x9a\xb5\x18\x19\n" +
+	"\x15name.merchant_account8\x01\x12\x9a\x01\n" +
 	"\x14CompleteServiceOrder\x12'.paycore.v1.CompleteServiceOrderRequest\x1a\x12.paycore.v1.Posted\"E\x8a\xb5\x18&\x12$/v1/{name=service-orders/*}:complete\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12\x94\x01\n" +
-	"\x12ModifyServiceOrder\x12%.paycore.v1.ModifyServiceOrderRequest\x1a\x12.paycore.v1.Posted\"C\x8a\xb5\x18$\x12\"/v1/{name=service-orders/*}:modify\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12\xaf\x01\n" +
-	"\x12ReturnServiceOrder\x12%.paycore.v1.ReturnServiceOrderRequest\x1a\x12.paycore.v1.Posted\"^\x8a\xb5\x18$\x12\"/v1/{name=service-orders/*}:return\x92\xb5\x18\x17\n" +
-	"\x15name.customer_account\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12\x8e\x01\n" +
-	"\x10SyncServiceOrder\x12#.paycore.v1.SyncServiceOrderRequest\x1a\x12.paycore.v1.Posted\"A\x8a\xb5\x18\"\x12 /v1/{name=service-orders/*}:sync\x9a\xb5\x18\x17\n" +
-	"\x15name.merchant_account\x12\x97\x01\n" +
+	"\x15name.merchant_account\x12\x96\x01\n" +
+	"\x12ModifyServiceOrder\x12%.paycore.v1.ModifyServiceOrderRequest\x1a\x12.paycore.v1.Posted\"E\x8a\xb5\x18$\x12\"/v1/{name=service-orders/*}:modify\x9a\xb5\x18\x19\n" +
+	"\x15name.merchant_account8\x01\x12\xb1\x01\n" +
+	"\x12ReturnServiceOrder\x12%.paycore.v1.ReturnServiceOrderRequest\x1a\x12.paycore.v1.Posted\"`\x8a\xb5\x18$\x12\"/v1/{name=service-orders/*}:return\x92\xb5\x18\x17\n" +
+	"\x15name.customer_account\x9a\xb5\x18\x19\n" +
+	"\x15name.merchant_account8\x01\x12\x90\x01\n" +
+	"\x10SyncServiceOrder\x12#.paycore.v1.SyncServiceOrderRequest\x1a\x12.paycore.v1.Posted\"C\x8a\xb5\x18\"\x12 /v1/{name=service-orders/*}:sync\x9a\xb5\x18\x19\n" +
+	"\x15name.merchant_account8\x01\x12\x97\x01\n" +
 	"\x13CollectServiceOrder\x12&.paycore.v1.CollectServiceOrderRequest\x1a\x12.paycore.v1.Posted\"D\x8a\xb5\x18%\x12#/v1/{name=service-orders/*}:collect\x9a\xb5\x18\x17\n" +
 	"\x15name.merchant_account\x12\x8b\x01\n" +
 	"\x0fPayServiceOrder\x12\".paycore.v1.PayServiceOrderRequest\x1a\x12.paycore.v1.Posted\"@\x8a\xb5\x18!\x12\x1f/v1/{name=service-orders/*}:pay\x92\xb5\x18\x17\n" +

@@ -1048,9 +1048,11 @@ type DeviceKey struct {
 	// When it was enrolled, in log time.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// Whether this is the result of an earlier request with the same key. It may have been removed since.
-	Replayed      bool `protobuf:"varint,6,opt,name=replayed,proto3" json:"replayed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Replayed bool `protobuf:"varint,6,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Whether it is from before a restore. It then pays nothing until it signs a call with the password, such as `CheckPassword`.
+	NeedsConfirmation bool `protobuf:"varint,7,opt,name=needs_confirmation,json=needsConfirmation,proto3" json:"needs_confirmation,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *DeviceKey) Reset() {
@@ -1121,6 +1123,13 @@ func (x *DeviceKey) GetCreateTime() *timestamppb.Timestamp {
 func (x *DeviceKey) GetReplayed() bool {
 	if x != nil {
 		return x.Replayed
+	}
+	return false
+}
+
+func (x *DeviceKey) GetNeedsConfirmation() bool {
+	if x != nil {
+		return x.NeedsConfirmation
 	}
 	return false
 }
@@ -1756,7 +1765,7 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\n" +
 	"public_key\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tpublicKey\x12\x1c\n" +
 	"\x05label\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02 @R\x05label\x12#\n" +
-	"\rcredential_id\x18\x06 \x01(\tR\fcredentialId\"\xe2\x01\n" +
+	"\rcredential_id\x18\x06 \x01(\tR\fcredentialId\"\x99\x02\n" +
 	"\tDeviceKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -1765,7 +1774,8 @@ const file_paycore_v1_wallets_proto_rawDesc = "" +
 	"\rcredential_id\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x10\x01R\fcredentialId\x12;\n" +
 	"\vcreate_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x12\"\n" +
-	"\breplayed\x18\x06 \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\breplayed\"U\n" +
+	"\breplayed\x18\x06 \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\breplayed\x125\n" +
+	"\x12needs_confirmation\x18\a \x01(\bB\x06\x8a\xb5\x18\x02\x10\x01R\x11needsConfirmation\"U\n" +
 	"\x16RevokeDeviceKeyRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\xec\x01\n" +

@@ -59,7 +59,10 @@ func methods(api *protogen.Plugin, additions map[string]bool) []byte {
 				}
 				path := fmt.Sprintf("/%s/%s", service.Desc.FullName(), method.Desc.Name())
 				writeMethod(out, path, rule(api, method), method)
-				writeIterator(out, method)
+				// The pages of a write report progress, and are not one list.
+				if rule(api, method) != "once" {
+					writeIterator(out, method)
+				}
 				for index := range commands.Len() {
 					if command := commands.Get(index); command.Message().FullName() == method.Input.Desc.FullName() {
 						if name := method.Output.Desc.Name(); name != "Posted" && name != "SignedResponse" {

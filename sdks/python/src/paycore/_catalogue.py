@@ -6,7 +6,7 @@ class ErrorCode(StrEnum):
     """The values of `CallError.code`. A later release may add others."""
 
     ACCOUNT_CLOSED = "ACCOUNT_CLOSED"
-    """Use a different account. A closed account cannot be reopened."""
+    """Use a different account. A closed account cannot be reopened. If it is the payee of a claim or a hold, the key may stay free."""
     ACCOUNT_ERASED = "ACCOUNT_ERASED"
     """Open a new wallet for a customer who returns."""
     ACCOUNT_EXISTS = "ACCOUNT_EXISTS"
@@ -18,7 +18,7 @@ class ErrorCode(StrEnum):
     ACCOUNT_NOT_CLOSED = "ACCOUNT_NOT_CLOSED"
     """Close the wallet first, then use a new idempotency key."""
     ACCOUNT_NOT_FOUND = "ACCOUNT_NOT_FOUND"
-    """Check the account id. Another tenant's accounts are also reported as not found."""
+    """Check the account id. Another tenant's accounts are also reported as not found. If it is the payee of a claim or a hold, the key may stay free."""
     ALIAS_NOT_FOUND = "ALIAS_NOT_FOUND"
     """Use an alias that this tenant has registered, or the account id: `acc_` followed by 32 hexadecimal digits."""
     ALREADY_BLACKLISTED = "ALREADY_BLACKLISTED"
@@ -85,6 +85,8 @@ class ErrorCode(StrEnum):
     """If the date of birth is wrong, correct birth_date in the customer's identity."""
     BREAKER_NOT_CONFIGURED = "BREAKER_NOT_CONFIGURED"
     """Configure a circuit breaker, then promote the service with a new idempotency key."""
+    CARDS_WAITING = "CARDS_WAITING"
+    """Retry later with the same idempotency key: an attempt from before the restore may have paid, and then replays. Operators: run `paycore repayment recover`."""
     CARD_NOT_FOUND = "CARD_NOT_FOUND"
     """Check the card id with `paycore card list ACCOUNT`. The card may have been unbound."""
     CARD_REPAYMENT_NOT_FOUND = "CARD_REPAYMENT_NOT_FOUND"
@@ -146,7 +148,7 @@ class ErrorCode(StrEnum):
     DEMO_ONLY = "DEMO_ONLY"
     """Run `paycore demo`. No other gateway injects faults or generates load."""
     DEVICE_KEY_NOT_FOUND = "DEVICE_KEY_NOT_FOUND"
-    """It was removed, or the password has changed. Pay by password, with the same idempotency key, and enrol the device again."""
+    """Pay by password, with the same idempotency key. If the key is listed with `needs_confirmation`, have the device sign a call that carries the password. Otherwise it was removed or the password has changed, so enrol the device again."""
     DIRECTORY_FULL = "DIRECTORY_FULL"
     """Reuse existing names. The cluster directory has reached its entry limit."""
     DIRECTORY_NOT_EMPTY = "DIRECTORY_NOT_EMPTY"
@@ -166,7 +168,7 @@ class ErrorCode(StrEnum):
     DUE_DATE_OUT_OF_RANGE = "DUE_DATE_OUT_OF_RANGE"
     """Send a date from today to 60 days ahead, with a new idempotency key."""
     ENVELOPE_EMPTY = "ENVELOPE_EMPTY"
-    """Do not retry. All shares have been claimed."""
+    """Do not retry. All shares have been claimed. The key may stay free."""
     ENVELOPE_EXPIRED = "ENVELOPE_EXPIRED"
     """Do not retry. The unclaimed amount was refunded to the sender."""
     ENVELOPE_FOR_OTHERS = "ENVELOPE_FOR_OTHERS"
@@ -351,6 +353,8 @@ class ErrorCode(StrEnum):
     """Check the plan's number. The plan may have ended."""
     PLAN_TIME_OUT_OF_RANGE = "PLAN_TIME_OUT_OF_RANGE"
     """Give every entry a time within the next 400 days, and use a new idempotency key."""
+    POSSIBLE_REPEAT = "POSSIBLE_REPEAT"
+    """Check the card's statement and the wallet, which gets a lost debit. For a new payment, use another amount, the wallet or another card, or wait until `until`, with a new idempotency key."""
     PURCHASE_FROM_SELF = "PURCHASE_FROM_SELF"
     """Draw the amount instead, or pay from the wallet."""
     QUORUM_AT_RISK = "QUORUM_AT_RISK"
@@ -400,13 +404,13 @@ class ErrorCode(StrEnum):
     RISK_CAP_EXCEEDED = "RISK_CAP_EXCEEDED"
     """Lower the risk fund, or ask the operator to raise the service's risk cap."""
     RISK_CHALLENGED = "RISK_CHALLENGED"
-    """Verify the payer's identity, then retry with the same idempotency key and the proof in `paycore-proof`. Do not use a new key: an earlier attempt may still be applied."""
+    """Warn the payer, authorize the payment anew with the password, and retry with the same idempotency key. If your risk engine has challenged it, send that engine's proof in `paycore-proof` instead. Do not use a new key: an earlier attempt may still be applied."""
     RISK_DENIED = "RISK_DENIED"
     """Ask your risk team for the reason. The denial is final for this idempotency key; use a new key if the payment is approved later."""
     RISK_FUND_EXCEEDED = "RISK_FUND_EXCEEDED"
     """Keep the total within the deposit, or within the service's risk cap if the order has no deposit. A pay-later order, or one under a daily total, may also be capped at its risk fund."""
     RISK_HELD = "RISK_HELD"
-    """Retry later with the same idempotency key. The risk review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied."""
+    """Retry later with the same idempotency key. A risk rule holds the payment, its review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied."""
     ROTATION_IN_PROGRESS = "ROTATION_IN_PROGRESS"
     """Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key."""
     ROUTE_NOT_FOUND = "ROUTE_NOT_FOUND"
@@ -483,6 +487,8 @@ class ErrorCode(StrEnum):
     """Remove one, then use a new idempotency key."""
     TOO_MANY_DISPUTES = "TOO_MANY_DISPUTES"
     """Wait until the lender decides one, then use a new idempotency key."""
+    TOO_MANY_FRAUD_REPORTS = "TOO_MANY_FRAUD_REPORTS"
+    """Contact the wallet's support. The tenant confirms or withdraws the reports that wait."""
     TOO_MANY_FREEZES = "TOO_MANY_FREEZES"
     """Lift one, or send the `reference` of one to change its scope. Use a new idempotency key."""
     TOO_MANY_HOLDS = "TOO_MANY_HOLDS"
@@ -520,7 +526,7 @@ class ErrorCode(StrEnum):
     TRANSACTION_TIMED_OUT = "TRANSACTION_TIMED_OUT"
     """Retry with a new idempotency key once all shards have a leader."""
     TRANSFER_NOT_FOUND = "TRANSFER_NOT_FOUND"
-    """Check the transfer id and the tenant. If the request names an account, the transfer must have credited it."""
+    """Check the transfer id and the tenant. If the request names an account, the transfer must have credited it. A reversal that names none has not used its key."""
     TRANSFER_TOO_OLD = "TRANSFER_TOO_OLD"
     """Make a new transfer instead. A transfer can be reversed for 400 days."""
     UNAUTHENTICATED = "UNAUTHENTICATED"
@@ -715,6 +721,8 @@ class EventType(StrEnum):
     RISK_ALLOWED = "paycore.risk.allowed.v1"
     RISK_ALLOWED_BY_DEFAULT = "paycore.risk.allowed_by_default.v1"
     RISK_CHALLENGED = "paycore.risk.challenged.v1"
+    RISK_DENIED = "paycore.risk.denied.v1"
+    RISK_FLAGGED = "paycore.risk.flagged.v1"
     RISK_HELD = "paycore.risk.held.v1"
     SCORE_APPEAL_FINALLY_REJECTED = "paycore.score.appeal_finally_rejected.v1"
     SCORE_APPEAL_OVERDUE = "paycore.score.appeal_overdue.v1"
@@ -834,22 +842,22 @@ REJECTIONS = frozenset({
     "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE", "OVERDRAFT_CAP_EXCEEDED",
     "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET", "PASSWORD_WRONG", "PAYEE_NOT_MERCHANT",
     "PAYMENT_DECLINED", "PAYMENT_IN_PROGRESS", "PERIOD_CLOSED", "PERIOD_NOT_OVER", "PLAN_NOT_FOUND",
-    "PLAN_TIME_OUT_OF_RANGE", "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP", "RECORD_NOT_FOUND",
-    "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE", "REFUND_UNFUNDED",
-    "REPAYMENT_IN_PROGRESS", "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_ALREADY_REQUESTED", "RETURN_EXCEEDED",
-    "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED", "RISK_FUND_EXCEEDED",
-    "ROTATION_IN_PROGRESS", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCHEDULE_CONFLICT", "SCORE_CARD_NEEDED",
-    "SCORE_EXISTS", "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED",
+    "PLAN_TIME_OUT_OF_RANGE", "POSSIBLE_REPEAT", "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP",
+    "RECORD_NOT_FOUND", "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE",
+    "REFUND_UNFUNDED", "REPAYMENT_IN_PROGRESS", "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_ALREADY_REQUESTED",
+    "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED",
+    "RISK_FUND_EXCEEDED", "ROTATION_IN_PROGRESS", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCHEDULE_CONFLICT",
+    "SCORE_CARD_NEEDED", "SCORE_EXISTS", "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED",
     "SERVICE_BREAKER_OPEN", "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE",
     "SERVICE_STAGE_CONFLICT", "SERVICE_UNAVAILABLE", "SEVERAL_FREEZES", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED",
     "SIGNATURE_EXPIRED", "SIGNATURE_INVALID", "TABLE_CHANGED", "TABLE_TOO_SOON", "TERMS_NOT_AGREED", "TOO_MANY_APPEALS",
     "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_BILLERS", "TOO_MANY_BILL_LINKS", "TOO_MANY_CARDS",
-    "TOO_MANY_CORRECTIONS", "TOO_MANY_DEVICE_KEYS", "TOO_MANY_DISPUTES", "TOO_MANY_FREEZES", "TOO_MANY_HOLDS",
-    "TOO_MANY_LOOKUPS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_OPEN_BILLS", "TOO_MANY_PENDING", "TOO_MANY_PLANS",
-    "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED",
-    "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND",
-    "TRANSACTION_TIMED_OUT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY",
-    "UNVERIFIED_CARDS", "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG",
+    "TOO_MANY_CORRECTIONS", "TOO_MANY_DEVICE_KEYS", "TOO_MANY_DISPUTES", "TOO_MANY_FRAUD_REPORTS", "TOO_MANY_FREEZES",
+    "TOO_MANY_HOLDS", "TOO_MANY_LOOKUPS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_OPEN_BILLS", "TOO_MANY_PENDING",
+    "TOO_MANY_PLANS", "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS",
+    "TOTAL_INCREASED", "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED",
+    "TRANSACTION_NOT_FOUND", "TRANSACTION_TIMED_OUT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED",
+    "UNKNOWN_CURRENCY", "UNVERIFIED_CARDS", "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG",
     "VERIFICATION_EXPIRED", "WALLET_NOT_PROTECTED",
 })
 

@@ -128,6 +128,10 @@ class Operations:
         """Binds a card with the code that its bank sent."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:confirm", "keyed", [id, card], body=body), options)
 
+    def confirm_merchant_key(self, id: str, credential: str = "", body: m.ConfirmMerchantKey | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Confirms a merchant key from before a restore."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credentials/{credential}:confirm", "keyed", [id, credential], body=body or {}), options)
+
     def confirm_service_order(self, id: str, body: m.ConfirmServiceOrder, **options: Unpack[WriteOptions]) -> m.Posted:
         """Confirms an order for a customer, and waits for the decision."""
         return self._transport.json(Request("POST", "/v1/service-orders/{id}:confirm", "keyed", [id], body=body), options)
@@ -143,6 +147,14 @@ class Operations:
     def correct_repayment(self, id: str, body: m.CorrectRepayment, **options: Unpack[WriteOptions]) -> m.Posted:
         """Books to suspense the difference between a completed payment and the bank's settlement files."""
         return self._transport.json(Request("POST", "/v1/repayments/{id}:correct", "keyed", [id], body=body), options)
+
+    def count_risk_findings(self, query: m.CountRiskFindingsQuery | None = None, **options: Unpack[Options]) -> m.CountRiskFindingsResponse:
+        """Counts findings by day and rule."""
+        return self._transport.json(Request("GET", "/v1/risk/counts", "read", query=query), options)
+
+    def iter_count_risk_findings(self, query: m.CountRiskFindingsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.RiskCount]:
+        """Every row of `count_risk_findings`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/risk/counts", "read", query=query), options)
 
     def create_alias(self, body: m.CreateAlias, **options: Unpack[WriteOptions]) -> m.Posted:
         """Create an alias."""
@@ -464,6 +476,10 @@ class Operations:
         """Reads a repayment, a withdrawal or a top-up."""
         return self._transport.json(Request("GET", "/v1/repayments/{id}", "read", [id], query=query), options)
 
+    def get_risk_rules(self, **options: Unpack[Options]) -> m.RiskRules:
+        """Reads the rules in force, and their mode."""
+        return self._transport.json(Request("GET", "/v1/risk/rules", "read"), options)
+
     def get_score(self, id: str, **options: Unpack[Options]) -> m.Score:
         """Reads the customer's report: the score, what it was computed from, sanctions, incidents and appeals."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/score", "read", [id]), options)
@@ -640,6 +656,14 @@ class Operations:
         """`list_events` as a live stream."""
         return self._transport.stream(Request("GET", "/v1/accounts/{id}/events", "read", [id], query=query), options, resumes=True)
 
+    def list_fraud_reports(self, query: m.ListFraudReportsQuery | None = None, **options: Unpack[Options]) -> m.ListFraudReportsResponse:
+        """Lists the reports and the requests of the last 30 days."""
+        return self._transport.json(Request("GET", "/v1/fraud-reports", "read", query=query), options)
+
+    def iter_fraud_reports(self, query: m.ListFraudReportsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.FraudReport]:
+        """Every row of `list_fraud_reports`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/fraud-reports", "read", query=query), options)
+
     def list_holds(self, query: m.ListHoldsQuery | None = None, **options: Unpack[Options]) -> m.ListHoldsResponse:
         """Lists the tenant's holds."""
         return self._transport.json(Request("GET", "/v1/holds", "read", query=query), options)
@@ -683,6 +707,14 @@ class Operations:
     def iter_repayments(self, id: str, query: m.ListRepaymentsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.Repayment]:
         """Every row of `list_repayments`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/repayments", "read", [id], query=query), options)
+
+    def list_risk_findings(self, query: m.ListRiskFindingsQuery | None = None, **options: Unpack[Options]) -> m.ListRiskFindingsResponse:
+        """Lists the payments that the rules have flagged or stopped, or would have with the shadow rules."""
+        return self._transport.json(Request("GET", "/v1/risk/findings", "read", query=query), options)
+
+    def iter_risk_findings(self, query: m.ListRiskFindingsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.RiskFinding]:
+        """Every row of `list_risk_findings`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/risk/findings", "read", query=query), options)
 
     def list_score_changes(self, id: str, query: m.ListScoreChangesQuery | None = None, **options: Unpack[Options]) -> m.ListScoreChangesResponse:
         """Lists the score's history, newest first."""
@@ -856,6 +888,10 @@ class Operations:
         """Switches protection on."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}:protect", "keyed", [id], body=body or {}), options)
 
+    def publish_risk_rules(self, body: m.PublishRiskRules, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Replaces the tenant's rules."""
+        return self._transport.json(Request("POST", "/v1/risk/rules:publish", "keyed", body=body), options)
+
     def record_complaint(self, id: str, body: m.RecordComplaint, **options: Unpack[WriteOptions]) -> m.Posted:
         """Records a substantiated complaint against the customer, and re-scores at once."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/score:complain", "keyed", [id], body=body), options)
@@ -863,6 +899,10 @@ class Operations:
     def record_sandbox_run(self, id: str, body: m.RecordSandboxRun, **options: Unpack[WriteOptions]) -> m.Posted:
         """Records the result of a sandbox run."""
         return self._transport.json(Request("POST", "/v1/services/{id}:record-sandbox-run", "keyed", [id], body=body), options)
+
+    def recover_cards(self, body: m.RecoverCards | None = None, **options: Unpack[Options]) -> m.RecoverCardsResponse:
+        """Books one page of the card payments that a restore has lost, from the bank's list."""
+        return self._transport.json(Request("POST", "/v1/repayments:recover", "unkeyed", body=body or {}), options)
 
     def refund_charge(self, id: str, body: m.RefundCharge | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Refunds all or part of a charge."""
@@ -900,9 +940,17 @@ class Operations:
         """Redelivers the tenant's events from a time on."""
         return self._transport.json(Request("POST", "/v1/endpoint:replay", "keyed", body=body), options)
 
+    def report_fraud(self, body: m.ReportFraud, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Reports a payment as fraud."""
+        return self._transport.json(Request("POST", "/v1/fraud-reports", "keyed", body=body), options)
+
     def request_credit_restructuring(self, id: str, credit_line: str, body: m.RequestCreditRestructuring, **options: Unpack[WriteOptions]) -> m.Posted:
         """Asks the lender to restructure all of a line's debt."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:request-restructuring", "keyed", [id, credit_line], body=body), options)
+
+    def request_fraud_report(self, id: str, body: m.RequestFraudReport, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Asks the tenant to report a wallet's payment."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/fraud-reports:request", "keyed", [id], body=body), options)
 
     def resolve_repayment(self, id: str, body: m.ResolveRepayment, **options: Unpack[WriteOptions]) -> m.Posted:
         """Records a result that the bank gave to an operator, directly or in a settlement file."""
@@ -1056,6 +1104,10 @@ class Operations:
         """Sets a card's plan of dated repayments."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:plan", "keyed", [id, card], body=body), options)
 
+    def set_risk_mode(self, body: m.SetRiskMode, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Lets the rules stop payments, or only flag them."""
+        return self._transport.json(Request("POST", "/v1/risk/mode:set", "keyed", body=body), options)
+
     def set_score_inputs(self, id: str, body: m.SetScoreInputs, **options: Unpack[WriteOptions]) -> m.Posted:
         """Supplies social and asset inputs, and keeps those that it omits."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/score:setInputs", "keyed", [id], body=body), options)
@@ -1207,6 +1259,10 @@ class Operations:
     def withdraw(self, id: str, card: str, body: m.Withdraw, **options: Unpack[WriteOptions]) -> m.Posted:
         """Withdraws from an account to a bound card, for a fee of 0.1% by default."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:withdraw", "keyed", [id, card], body=body), options)
+
+    def withdraw_fraud_report(self, body: m.WithdrawFraudReport, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Withdraws the reports of a transfer, and dismisses the requests for one."""
+        return self._transport.json(Request("POST", "/v1/fraud-reports:withdraw", "keyed", body=body), options)
 
     def withdraw_service_authorization(self, id: str, service: str, body: m.WithdrawServiceAuthorization | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Withdraws a customer's authorization of a service."""

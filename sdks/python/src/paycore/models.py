@@ -711,6 +711,10 @@ class ConfirmCard(TypedDict):
     """The one-time code: 4 to 10 letters or digits."""
 
 
+class ConfirmMerchantKey(TypedDict):
+    """Confirms a merchant key after a restore."""
+
+
 class ConfirmServiceOrder(TypedDict):
     """Confirms a service order."""
 
@@ -729,6 +733,22 @@ class CorrectRepayment(TypedDict):
     """True for the funding card's bank, false for the receiving card's bank."""
     listed_minor: int
     """The listed amount, in minor units of the repayment's currency. 0 if no file lists the payment."""
+
+
+class CountRiskFindingsQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
 
 
 class CreateAlias(TypedDict):
@@ -1370,6 +1390,8 @@ class DeviceKey(TypedDict):
     """The name by which the customer knows the device."""
     name: str
     """`accounts/acc_…/device-keys/dk_…`."""
+    needs_confirmation: NotRequired[bool]
+    """Whether it is from before a restore. It then pays nothing until it signs a call with the password, such as `CheckPassword`."""
     public_key: str
     """The uncompressed point, in URL-safe Base64."""
     replayed: NotRequired[bool]
@@ -1588,6 +1610,16 @@ class FindPayee(TypedDict):
 
 class ForceClose(TypedDict):
     """Gives notice."""
+
+
+FraudReportState: TypeAlias = Literal["unspecified", "requested", "reported"]
+"""
+Who has reported a payment.
+
+- `unspecified`: Not set.
+- `requested`: The customer has. It waits for the tenant.
+- `reported`: The tenant has. The rules see it.
+"""
 
 
 FreezeScope: TypeAlias = Literal["unspecified", "debit", "all"]
@@ -1893,6 +1925,21 @@ payout.
 """
 
 
+class KeptPayment(TypedDict):
+    """A recovered card payment whose money has stayed in the wallet, because its payee was missing, paid or expired."""
+
+    account: str
+    """The wallet: `accounts/acc_…`."""
+    amount: Balance
+    """The amount."""
+    payee: str
+    """What it was to pay, such as `charges/chg_…`."""
+    reference: str
+    """The payment: `rep_…`."""
+    tenant: int
+    """The tenant of `account`."""
+
+
 class LabelCard(TypedDict):
     """Changes a card's label."""
 
@@ -2196,6 +2243,28 @@ class ListEventsQuery(TypedDict):
     """Allow a stale read. By default the result includes every write acknowledged before the call."""
     without_postings: NotRequired[bool]
     """Whether postings are omitted."""
+
+
+class ListFraudReportsQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
+    payer_account: NotRequired[str]
+    """Only the payments of this account."""
+    payee_account: NotRequired[str]
+    """Only the payments to this account."""
+    state: NotRequired[FraudReportState]
+    """Only reports in this state."""
 
 
 class ListHoldsQuery(TypedDict):
@@ -2826,6 +2895,13 @@ class ProtectWallet(TypedDict):
     """States that you have verified the holder of each card that was bound without `VerifyCard`."""
 
 
+class PublishRiskRules(TypedDict):
+    """Publishes rules."""
+
+    text: str
+    """The rule file, of at most 128 KiB."""
+
+
 QuotedOperation: TypeAlias = Literal[
     "unspecified",
     "pay",
@@ -2881,6 +2957,20 @@ class RecordSandboxRun(TypedDict):
     """The calls that it answered wrongly or not at all."""
     passed: int
     """The scenarios that passed."""
+
+
+class RecoverCards(TypedDict):
+    """Books a page of a bank's list after a restore."""
+
+    bank: NotRequired[str]
+    """The bank's name in the cluster configuration."""
+    cursor: NotRequired[str]
+    """The previous page's `next_cursor`; empty for the first page."""
+    open_anyway: NotRequired[str]
+    """
+    Opens the bank's cards without booking anything, for this reason, which the audit log records. A retry of a lost
+    payment then uses the card again.
+    """
 
 
 class Refund(TypedDict):
@@ -3067,6 +3157,17 @@ class ReplayTenantEvents(TypedDict):
     """Events at or after this log time are sent again."""
 
 
+class ReportFraud(TypedDict):
+    """Reports a payment."""
+
+    payee_account: NotRequired[str]
+    """Selects a leg by its payee, if the transfer has several."""
+    payer_account: NotRequired[str]
+    """Selects a leg by its payer, if the transfer has several."""
+    transfer: str
+    """The payment: `transfers/tr_…`. One of the tenant's accounts must have paid it."""
+
+
 class RequestCreditRestructuring(TypedDict):
     """Asks for restructuring."""
 
@@ -3081,6 +3182,15 @@ class RequestCreditRestructuring(TypedDict):
     """The monthly periods that the borrower proposes."""
     reason: str
     """Why, for the lender: 1 to 200 bytes."""
+
+
+class RequestFraudReport(TypedDict):
+    """Asks for a report."""
+
+    payee_account: NotRequired[str]
+    """Selects a leg by its payee, if the wallet has paid several."""
+    transfer: str
+    """The payment: `transfers/tr_…`."""
 
 
 class RequestRate(TypedDict):
@@ -3185,13 +3295,30 @@ class RevokeDeviceKey(TypedDict):
     """Removes a device key."""
 
 
+class RiskCount(TypedDict):
+    """The findings of one rule on one day."""
+
+    date: str
+    """The business day, such as `2026-12-31`."""
+    is_shadow: bool
+    """Whether it ran in shadow."""
+    matched: int
+    """The findings that it has matched."""
+    rule: str
+    """The rule's name."""
+    stopped: int
+    """Those of them that were stopped, by any rule."""
+
+
 class RiskDecision(TypedDict):
-    """A decision of the risk engine."""
+    """A decision of the risk engine, or a payment that a rule has stopped."""
 
     amount: NotRequired[Balance]
     """The amount of a challenged or held payment."""
     decide_time: NotRequired[str]
     """When it was recorded, in log time."""
+    reason: NotRequired[str]
+    """Why a rule stopped it: `reported_payee`, `new_device`, `unusual_amount`, `frequency` or `other`. Empty if the risk engine decided."""
     subject: str
     """The transfer, hold, order or card, or else `requests/` and the key that the engine was sent."""
     verdict: str
@@ -3212,9 +3339,58 @@ What an order's risk fund stands for. All but the estimate are waived or paid at
 """
 
 
-class RotateEndpointSecret(TypedDict):
-    """Rotates an endpoint's keys. The previous keys stay in use for 24 hours."""
+RiskMode: TypeAlias = Literal["unspecified", "flag", "enforce"]
+"""
+What a tenant's rules may do.
 
+- `unspecified`: Not valid.
+- `flag`: They stop nothing. A tenant from before feature level 6 starts here.
+- `enforce`: Their verdicts apply.
+"""
+
+
+class RiskRule(TypedDict):
+    """The rules of one name."""
+
+    is_shadow: bool
+    """Whether it runs in shadow, and so affects no payment."""
+    rule: str
+    """The name in the file."""
+
+
+class RiskRules(TypedDict):
+    """A tenant's rules."""
+
+    is_default: bool
+    """Whether these are the built-in rules, because the tenant has published none."""
+    mode: RiskMode
+    """What they may do."""
+    rules: list[RiskRule]
+    """Their names, in the order of the file."""
+    text: str
+    """The rule file, as it was published."""
+
+
+RiskVerdict: TypeAlias = Literal[
+    "unspecified", "allow", "flag", "challenge", "hold", "deny"
+]
+"""
+What the rules say of a payment.
+
+- `unspecified`: Not set.
+- `allow`: It pays.
+- `flag`: It pays, and the tenant is told.
+- `challenge`: It pays once the customer has answered with the password.
+- `hold`: It does not pay now, and may be sent again.
+- `deny`: It is rejected.
+"""
+
+
+class RotateEndpointSecret(TypedDict):
+    """Rotates an endpoint's keys."""
+
+    keep_old_keys: NotRequired[bool]
+    """Keep the previous keys in use for 24 hours, because none has leaked. From feature level 6, one of the two must be set."""
     revoke_old_keys: NotRequired[bool]
     """Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys."""
 
@@ -3222,6 +3398,8 @@ class RotateEndpointSecret(TypedDict):
 class RotateTenantEndpointSecret(TypedDict):
     """Rotates the keys of the tenant's endpoint."""
 
+    keep_old_keys: NotRequired[bool]
+    """Keep the previous keys in use for 24 hours, because none has leaked. From feature level 6, one of the two must be set."""
     revoke_old_keys: NotRequired[bool]
     """Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys."""
 
@@ -3797,6 +3975,13 @@ class SetRepaymentPlan(TypedDict):
     """Drops the scheduled dates and the `from_card` of the card's plan that the request omits. Without it, that is refused."""
 
 
+class SetRiskMode(TypedDict):
+    """Sets the mode."""
+
+    mode: RiskMode
+    """The new mode."""
+
+
 class SetScoreInputs(TypedDict):
     """Supplies inputs."""
 
@@ -3998,8 +4183,12 @@ class SuspendService(TypedDict):
 class SuspenseCase(TypedDict):
     """A bank payment in suspense."""
 
+    account: NotRequired[str]
+    """The wallet of a payment that a restore has lost, if it is known: `accounts/acc_…`. Empty in the same cases as `bank`."""
     amount: Balance
     """The amount."""
+    awaits_refund: NotRequired[bool]
+    """Whether it is a refund that has reached the card. It is cleared when the merchant repeats the refund."""
     bank: NotRequired[str]
     """The bank. Empty unless the payment belongs to the operator, or to the tenant that the operator is acting for."""
     book_time: str
@@ -4010,6 +4199,8 @@ class SuspenseCase(TypedDict):
     """True for a receivable, false for a payable."""
     reference: str
     """The reference to pass to `ClearSuspense`."""
+    tenant: NotRequired[int]
+    """The tenant of `account`."""
 
 
 class SuspenseList(TypedDict):
@@ -4443,6 +4634,7 @@ class WebhookEvent(TypedDict):
     - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
       subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
       idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+      The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
     """
 
 
@@ -4451,6 +4643,13 @@ class Withdraw(TypedDict):
 
     amount: Money
     """The amount, at most 50,000.00."""
+
+
+class WithdrawFraudReport(TypedDict):
+    """Withdraws reports."""
+
+    transfer: str
+    """The payment: `transfers/tr_…`."""
 
 
 class WithdrawServiceAuthorization(TypedDict):
@@ -4889,6 +5088,17 @@ class CorrectCredit(TypedDict):
     """Why, for the line's cases and the audit log: 1 to 200 bytes."""
 
 
+class CountRiskFindingsResponse(TypedDict):
+    """The counts of one page of findings."""
+
+    data: list[RiskCount]
+    """By date, and then by rule. A day on which a rule has no finding is left out."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token for the next page. Empty on the last page. An empty value is `null`."""
+
+
 class CreateApiKey(TypedDict):
     """Creates an API key."""
 
@@ -4934,7 +5144,7 @@ class CreateOffer(TypedDict):
     """The amount."""
     is_within_limits: NotRequired[bool]
     """
-    Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+    Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit. Other senders' limits
     always apply. Returning the offer does not restore the limit.
     """
     receiver_account: str
@@ -5074,6 +5284,8 @@ class Credential(TypedDict):
     """Its label."""
     name: str
     """`accounts/acc_…/credentials/cred_…`."""
+    needs_confirmation: NotRequired[bool]
+    """Whether it is a merchant key from before a restore that waits for `ConfirmMerchantKey`."""
 
 
 class CreditActivity(TypedDict):
@@ -5560,6 +5772,27 @@ class Failed(TypedDict):
     """Whether to retry with the same key and fields."""
 
 
+class FraudReport(TypedDict):
+    """A payment that was reported as fraud."""
+
+    amount: Balance
+    """The amount."""
+    create_time: NotRequired[str]
+    """When it was reported."""
+    expire_time: NotRequired[str]
+    """When it leaves the list."""
+    pay_time: NotRequired[str]
+    """When it was paid."""
+    payee_account: str
+    """The account that was paid. For a charge it is the merchant."""
+    payer_account: str
+    """The account that has paid."""
+    state: FraudReportState
+    """Who has reported it."""
+    transfer: str
+    """The payment: `transfers/tr_…`."""
+
+
 class Freeze(TypedDict):
     """One freeze of an account."""
 
@@ -5973,6 +6206,17 @@ class ListEnvelopesResponse(TypedDict):
     """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
+class ListFraudReportsResponse(TypedDict):
+    """A page of reports."""
+
+    data: list[FraudReport]
+    """The reports."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token for the next page. Empty on the last page. An empty value is `null`."""
+
+
 class ListHoldsResponse(TypedDict):
     """A page of holds."""
 
@@ -6030,6 +6274,28 @@ class ListRefundsResponse(TypedDict):
     """Whether another page follows."""
     next_cursor: str | None
     """Token for the next page; empty on the last page. An empty value is `null`."""
+
+
+class ListRiskFindingsQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
+    account: NotRequired[str]
+    """Only this wallet's payments."""
+    rule: NotRequired[str]
+    """Only payments that a rule of this name has matched."""
+    verdict: NotRequired[RiskVerdict]
+    """Only payments with this verdict."""
 
 
 class ListServiceAuthorizationsResponse(TypedDict):
@@ -6426,6 +6692,36 @@ class ReadResult4(TypedDict):
     """The read is invalid, or was not answered."""
 
 
+class RecoverCardsResponse(TypedDict):
+    """The result of one page of a recovery."""
+
+    awaited_file: NotRequired[str]
+    """The day whose file the bank has yet to deliver, such as `2026-12-31`. Its cards wait for that."""
+    cases: list[SuspenseCase]
+    """What those payments have put into suspense."""
+    data: list[str]
+    """The banks whose cards still wait."""
+    has_debits: bool
+    """
+    Whether the bank's debits are booked. With several banks, get this from each before you go on, so that the wallets
+    have their money when the payouts are booked.
+    """
+    has_more: bool
+    """Whether another page follows."""
+    is_fenced: bool
+    """Whether the adapter has answered that it refuses the old cluster."""
+    kept_payments: list[KeptPayment]
+    """The page's recovered payments that did not reach their payees."""
+    next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
+    recovered: int
+    """The page's lost payments that were created again from their notes."""
+    unbookable: list[str]
+    """Each listed payment that cannot be booked, with the reason. The bank's cards keep waiting."""
+    without_note: int
+    """The page's lost payments that have no note."""
+
+
 class RepaymentPlan(TypedDict):
     """A card's repayment plan."""
 
@@ -6470,6 +6766,31 @@ class ReviewService(TypedDict):
     """An explanation for the merchant. Only a rejection takes one."""
     step: ServiceReviewStep
     """The step."""
+
+
+class RiskFinding(TypedDict):
+    """A payment that the rules have flagged or stopped. One that is stopped and later pays has a finding for each."""
+
+    account: str
+    """The wallet."""
+    amount: Balance
+    """The amount."""
+    create_time: NotRequired[str]
+    """When it was screened, in log time."""
+    is_stopped: bool
+    """Whether that has kept it from paying. It has not if a challenge was answered, the mode is `flag`, or no rule may stop it."""
+    payee: NotRequired[str]
+    """The account or the order that it pays. Absent for a card."""
+    points: int
+    """The sum of the points, without the shadow rules."""
+    rules: list[RiskRule]
+    """The rules that have matched."""
+    shadow_verdict: RiskVerdict
+    """The verdict if the shadow rules counted too."""
+    subject: str
+    """The transfer, the hold, or the order at a bank. For a stopped payment: `requests/` and its key."""
+    verdict: RiskVerdict
+    """The verdict, without the shadow rules."""
 
 
 class Rush(TypedDict):
@@ -6837,6 +7158,11 @@ class Account(TypedDict):
     """The current state."""
     version: int
     """Starts at 1 and increases with each change."""
+    wire_reference: NotRequired[str]
+    """
+    The reference that credits a bank transfer to this account: `RF` and 18 characters, by ISO 11649. It never changes. Only wallets
+    and overdraft accounts have one.
+    """
 
 
 class AccountPostings(TypedDict):
@@ -7025,7 +7351,7 @@ class CreateEnvelope(TypedDict):
     """The greeting (祝福语), at most 256 bytes. Statements and events show it as their memo."""
     is_within_limits: NotRequired[bool]
     """
-    Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+    Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit. Other senders' limits
     always apply, and card funding always counts. A later refund does not restore the limit.
     """
     metadata: NotRequired[dict[str, str]]
@@ -7132,7 +7458,7 @@ class EventData(TypedDict):
     reason: NotRequired[str]
     """
     For a refund: its reason, if any. For `household_bill.autopay_missed`: `over_cap`, `insufficient`, `over_limit` or
-    `blocked`.
+    `blocked`. For a payment that a risk rule has stopped: as in `RiskDecision`.
     """
     refund: NotRequired[str]
     """For a refund: `refunds/ref_…`."""
@@ -7180,6 +7506,17 @@ class ListAccountsResponse(TypedDict):
     """Whether another page follows."""
     next_cursor: str | None
     """Token for the next page; empty on the last page. An empty value is `null`."""
+
+
+class ListRiskFindingsResponse(TypedDict):
+    """A page of findings."""
+
+    data: list[RiskFinding]
+    """The findings."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token for the next page. Empty on the last page. An empty value is `null`."""
 
 
 class ListScoreChangesResponse(TypedDict):
@@ -7505,6 +7842,7 @@ class CloudEvent(TypedDict):
     - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
       subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
       idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+      The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
     """
 
 

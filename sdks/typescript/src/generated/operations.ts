@@ -152,6 +152,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:confirm", safety: "keyed", ids: [id, card], body }, options);
   }
 
+  /** Confirms a merchant key from before a restore. */
+  confirmMerchantKey(id: string, credential = "", body: Input<Schemas["ConfirmMerchantKey"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credentials/{credential}:confirm", safety: "keyed", ids: [id, credential], body }, options);
+  }
+
   /** Confirms an order for a customer, and waits for the decision. */
   confirmServiceOrder(id: string, body: Input<Schemas["ConfirmServiceOrder"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/service-orders/{id}:confirm", safety: "keyed", ids: [id], body }, options);
@@ -170,6 +175,16 @@ export class Operations {
   /** Books to suspense the difference between a completed payment and the bank's settlement files. */
   correctRepayment(id: string, body: Input<Schemas["CorrectRepayment"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/repayments/{id}:correct", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Counts findings by day and rule. */
+  countRiskFindings(query: Input<Schemas["CountRiskFindingsQuery"]> = {}, options?: Options): Promise<Schemas["CountRiskFindingsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/risk/counts", safety: "read", query }, options);
+  }
+
+  /** Every row of `count_risk_findings`, page after page. */
+  iterCountRiskFindings(query: Input<Schemas["CountRiskFindingsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["RiskCount"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/risk/counts", safety: "read", query }, options);
   }
 
   /** Create an alias. */
@@ -572,6 +587,11 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/repayments/{id}", safety: "read", ids: [id], query }, options);
   }
 
+  /** Reads the rules in force, and their mode. */
+  getRiskRules(options?: Options): Promise<Schemas["RiskRules"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/risk/rules", safety: "read" }, options);
+  }
+
   /** Reads the customer's report: the score, what it was computed from, sanctions, incidents and appeals. */
   getScore(id: string, options?: Options): Promise<Schemas["Score"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/score", safety: "read", ids: [id] }, options);
@@ -792,6 +812,16 @@ export class Operations {
     return this.#transport.stream({ method: "GET", route: "/v1/accounts/{id}/events", safety: "read", ids: [id], query }, options, true);
   }
 
+  /** Lists the reports and the requests of the last 30 days. */
+  listFraudReports(query: Input<Schemas["ListFraudReportsQuery"]> = {}, options?: Options): Promise<Schemas["ListFraudReportsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/fraud-reports", safety: "read", query }, options);
+  }
+
+  /** Every row of `listFraudReports`, page after page. */
+  iterFraudReports(query: Input<Schemas["ListFraudReportsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["FraudReport"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/fraud-reports", safety: "read", query }, options);
+  }
+
   /** Lists the tenant's holds. */
   listHolds(query: Input<Schemas["ListHoldsQuery"]> = {}, options?: Options): Promise<Schemas["ListHoldsResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/holds", safety: "read", query }, options);
@@ -845,6 +875,16 @@ export class Operations {
   /** Every row of `listRepayments`, page after page. */
   iterRepayments(id: string, query: Input<Schemas["ListRepaymentsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["Repayment"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/repayments", safety: "read", ids: [id], query }, options);
+  }
+
+  /** Lists the payments that the rules have flagged or stopped, or would have with the shadow rules. */
+  listRiskFindings(query: Input<Schemas["ListRiskFindingsQuery"]> = {}, options?: Options): Promise<Schemas["ListRiskFindingsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/risk/findings", safety: "read", query }, options);
+  }
+
+  /** Every row of `listRiskFindings`, page after page. */
+  iterRiskFindings(query: Input<Schemas["ListRiskFindingsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["RiskFinding"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/risk/findings", safety: "read", query }, options);
   }
 
   /** Lists the score's history, newest first. */
@@ -1062,6 +1102,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}:protect", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Replaces the tenant's rules. */
+  publishRiskRules(body: Input<Schemas["PublishRiskRules"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/risk/rules:publish", safety: "keyed", body }, options);
+  }
+
   /** Records a substantiated complaint against the customer, and re-scores at once. */
   recordComplaint(id: string, body: Input<Schemas["RecordComplaint"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/score:complain", safety: "keyed", ids: [id], body }, options);
@@ -1070,6 +1115,11 @@ export class Operations {
   /** Records the result of a sandbox run. */
   recordSandboxRun(id: string, body: Input<Schemas["RecordSandboxRun"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/services/{id}:record-sandbox-run", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Books one page of the card payments that a restore has lost, from the bank's list. */
+  recoverCards(body: Input<Schemas["RecoverCards"]> = {}, options?: Options): Promise<Schemas["RecoverCardsResponse"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/repayments:recover", safety: "unkeyed", body }, options);
   }
 
   /** Refunds all or part of a charge. */
@@ -1117,9 +1167,19 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/endpoint:replay", safety: "keyed", body }, options);
   }
 
+  /** Reports a payment as fraud. */
+  reportFraud(body: Input<Schemas["ReportFraud"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/fraud-reports", safety: "keyed", body }, options);
+  }
+
   /** Asks the lender to restructure all of a line's debt. */
   requestCreditRestructuring(id: string, creditLine: string, body: Input<Schemas["RequestCreditRestructuring"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:request-restructuring", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
+  /** Asks the tenant to report a wallet's payment. */
+  requestFraudReport(id: string, body: Input<Schemas["RequestFraudReport"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/fraud-reports:request", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Records a result that the bank gave to an operator, directly or in a settlement file. */
@@ -1312,6 +1372,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:plan", safety: "keyed", ids: [id, card], body }, options);
   }
 
+  /** Lets the rules stop payments, or only flag them. */
+  setRiskMode(body: Input<Schemas["SetRiskMode"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/risk/mode:set", safety: "keyed", body }, options);
+  }
+
   /** Supplies social and asset inputs, and keeps those that it omits. */
   setScoreInputs(id: string, body: Input<Schemas["SetScoreInputs"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/score:setInputs", safety: "keyed", ids: [id], body }, options);
@@ -1500,6 +1565,11 @@ export class Operations {
   /** Withdraws from an account to a bound card, for a fee of 0.1% by default. */
   withdraw(id: string, card: string, body: Input<Schemas["Withdraw"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:withdraw", safety: "keyed", ids: [id, card], body }, options);
+  }
+
+  /** Withdraws the reports of a transfer, and dismisses the requests for one. */
+  withdrawFraudReport(body: Input<Schemas["WithdrawFraudReport"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/fraud-reports:withdraw", safety: "keyed", body }, options);
   }
 
   /** Withdraws a customer's authorization of a service. */

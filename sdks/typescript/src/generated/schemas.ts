@@ -56,6 +56,11 @@ export interface Schemas {
     state: Schemas["AccountState"];
     /** Starts at 1 and increases with each change. */
     version: bigint;
+    /**
+     * The reference that credits a bank transfer to this account: `RF` and 18 characters, by ISO 11649. It never changes. Only wallets
+     *   and overdraft accounts have one.
+     */
+    wire_reference?: string;
   };
   /**
    * The kind of account. Callers can open wallets, overdraft accounts and external accounts; all other kinds are system accounts.
@@ -1012,6 +1017,7 @@ export interface Schemas {
      *   - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
      *     subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
      *     idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+     *     The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
      */
     type: string;
   };
@@ -1128,6 +1134,8 @@ export interface Schemas {
     /** The one-time code: 4 to 10 letters or digits. */
     code: string;
   };
+  /** Confirms a merchant key after a restore. */
+  ConfirmMerchantKey: Record<string, never>;
   /** Confirms a service order. */
   ConfirmServiceOrder: {
     /** The customer: `accounts/acc_…`. */
@@ -1168,6 +1176,30 @@ export interface Schemas {
     is_funding?: boolean;
     /** The listed amount, in minor units of the repayment's currency. 0 if no file lists the payment. */
     listed_minor: bigint;
+  };
+  CountRiskFindingsQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+  };
+  /** The counts of one page of findings. */
+  CountRiskFindingsResponse: {
+    /** By date, and then by rule. A day on which a rule has no finding is left out. */
+    data: Schemas["RiskCount"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token for the next page. Empty on the last page. An empty value is `null`. */
+    next_cursor: string | null;
   };
   /** Creates an alias. */
   CreateAlias: {
@@ -1279,7 +1311,7 @@ export interface Schemas {
     /** The greeting (祝福语), at most 256 bytes. Statements and events show it as their memo. */
     greeting?: string;
     /**
-     * Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+     * Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit. Other senders' limits
      *   always apply, and card funding always counts. A later refund does not restore the limit.
      */
     is_within_limits?: boolean;
@@ -1315,7 +1347,7 @@ export interface Schemas {
     /** The amount. */
     amount: Schemas["Money"];
     /**
-     * Apply the limits of class 1 also to a sender without a password, an identity or a daily limit. Other senders' limits
+     * Apply the limits of class 1 also to a sender without an owner, a password, an identity or a daily limit. Other senders' limits
      *   always apply. Returning the offer does not restore the limit.
      */
     is_within_limits?: boolean;
@@ -1470,6 +1502,8 @@ export interface Schemas {
     label: string;
     /** `accounts/acc_…/credentials/cred_…`. */
     name: string;
+    /** Whether it is a merchant key from before a restore that waits for `ConfirmMerchantKey`. */
+    needs_confirmation?: boolean;
   };
   /**
    * What the revocation of a key does to what that key may have created or read.
@@ -2208,6 +2242,8 @@ export interface Schemas {
     label: string;
     /** `accounts/acc_…/device-keys/dk_…`. */
     name: string;
+    /** Whether it is from before a restore. It then pays nothing until it signs a call with the password, such as `CheckPassword`. */
+    needs_confirmation?: boolean;
     /** The uncompressed point, in URL-safe Base64. */
     public_key: string;
     /** Whether this is the result of an earlier request with the same key. It may have been removed since. */
@@ -2481,7 +2517,7 @@ export interface Schemas {
     payer_account?: string;
     /**
      * For a refund: its reason, if any. For `household_bill.autopay_missed`: `over_cap`, `insufficient`, `over_limit` or
-     *   `blocked`.
+     *   `blocked`. For a payment that a risk rule has stopped: as in `RiskDecision`.
      */
     reason?: string;
     /** For a refund: `refunds/ref_…`. */
@@ -2593,6 +2629,33 @@ export interface Schemas {
   };
   /** Gives notice. */
   ForceClose: Record<string, never>;
+  /** A payment that was reported as fraud. */
+  FraudReport: {
+    /** The amount. */
+    amount: Schemas["Balance"];
+    /** When it was reported. */
+    create_time?: string;
+    /** When it leaves the list. */
+    expire_time?: string;
+    /** When it was paid. */
+    pay_time?: string;
+    /** The account that was paid. For a charge it is the merchant. */
+    payee_account: string;
+    /** The account that has paid. */
+    payer_account: string;
+    /** Who has reported it. */
+    state: Schemas["FraudReportState"];
+    /** The payment: `transfers/tr_…`. */
+    transfer: string;
+  };
+  /**
+   * Who has reported a payment.
+   *
+   *   - `unspecified`: Not set.
+   *   - `requested`: The customer has. It waits for the tenant.
+   *   - `reported`: The tenant has. The rules see it.
+   */
+  FraudReportState: "unspecified" | "requested" | "reported";
   /** One freeze of an account. */
   Freeze: {
     /** The authority that ordered the freeze. */
@@ -2817,7 +2880,7 @@ export interface Schemas {
     to?: string;
     /**
      * A metadata key. The accounts that have it get one line for each of its values. In a closed period, their
-     *   values at its closing count.
+     *   values at its closing count. Erased wallets have the value `(erased)`.
      */
     group_by?: string;
     /**
@@ -3060,6 +3123,19 @@ export interface Schemas {
    *   - `unclaimed`: Unclaimed funds that could not be credited earlier.
    */
   JournalKind: "unspecified" | "opening" | "transfer" | "post" | "reversal" | "return" | "envelope" | "offer" | "repayment" | "charge" | "refund" | "unclaimed";
+  /** A recovered card payment whose money has stayed in the wallet, because its payee was missing, paid or expired. */
+  KeptPayment: {
+    /** The wallet: `accounts/acc_…`. */
+    account: string;
+    /** The amount. */
+    amount: Schemas["Balance"];
+    /** What it was to pay, such as `charges/chg_…`. */
+    payee: string;
+    /** The payment: `rep_…`. */
+    reference: string;
+    /** The tenant of `account`. */
+    tenant: bigint;
+  };
   /** Changes a card's label. */
   LabelCard: {
     /** The customer's label for the card, at most 64 bytes. */
@@ -3495,6 +3571,36 @@ export interface Schemas {
     /** Whether postings are omitted. */
     without_postings?: boolean;
   };
+  ListFraudReportsQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+    /** Only the payments of this account. */
+    payer_account?: string;
+    /** Only the payments to this account. */
+    payee_account?: string;
+    /** Only reports in this state. */
+    state?: Schemas["FraudReportState"];
+  };
+  /** A page of reports. */
+  ListFraudReportsResponse: {
+    /** The reports. */
+    data: Schemas["FraudReport"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token for the next page. Empty on the last page. An empty value is `null`. */
+    next_cursor: string | null;
+  };
   ListHoldsQuery: {
     /**
      * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
@@ -3617,6 +3723,36 @@ export interface Schemas {
     cursor?: string;
     /** The number of account events to scan. 0 means 100; values above 1,000 are treated as 1,000. */
     limit?: bigint;
+  };
+  ListRiskFindingsQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+    /** Only this wallet's payments. */
+    account?: string;
+    /** Only payments that a rule of this name has matched. */
+    rule?: string;
+    /** Only payments with this verdict. */
+    verdict?: Schemas["RiskVerdict"];
+  };
+  /** A page of findings. */
+  ListRiskFindingsResponse: {
+    /** The findings. */
+    data: Schemas["RiskFinding"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token for the next page. Empty on the last page. An empty value is `null`. */
+    next_cursor: string | null;
   };
   ListScoreChangesQuery: {
     /** Maximum number of results: 100 by default, and at most 1,000. */
@@ -4552,6 +4688,11 @@ export interface Schemas {
     /** The standing authorizations, including scheduled repayments. */
     standing_authorizations: Schemas["StandingAuthorization"][];
   };
+  /** Publishes rules. */
+  PublishRiskRules: {
+    /** The rule file, of at most 128 KiB. */
+    text: string;
+  };
   /**
    * What a quote is for, and the fields that it takes.
    *
@@ -4609,6 +4750,46 @@ export interface Schemas {
     failures: bigint;
     /** The scenarios that passed. */
     passed: bigint;
+  };
+  /** Books a page of a bank's list after a restore. */
+  RecoverCards: {
+    /** The bank's name in the cluster configuration. */
+    bank?: string;
+    /** The previous page's `next_cursor`; empty for the first page. */
+    cursor?: string;
+    /**
+     * Opens the bank's cards without booking anything, for this reason, which the audit log records. A retry of a lost
+     *   payment then uses the card again.
+     */
+    open_anyway?: string;
+  };
+  /** The result of one page of a recovery. */
+  RecoverCardsResponse: {
+    /** The day whose file the bank has yet to deliver, such as `2026-12-31`. Its cards wait for that. */
+    awaited_file?: string;
+    /** What those payments have put into suspense. */
+    cases: Schemas["SuspenseCase"][];
+    /** The banks whose cards still wait. */
+    data: string[];
+    /**
+     * Whether the bank's debits are booked. With several banks, get this from each before you go on, so that the wallets
+     *   have their money when the payouts are booked.
+     */
+    has_debits: boolean;
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** Whether the adapter has answered that it refuses the old cluster. */
+    is_fenced: boolean;
+    /** The page's recovered payments that did not reach their payees. */
+    kept_payments: Schemas["KeptPayment"][];
+    /** Token for the next page; empty on the last page. An empty value is `null`. */
+    next_cursor: string | null;
+    /** The page's lost payments that were created again from their notes. */
+    recovered: bigint;
+    /** Each listed payment that cannot be booked, with the reason. The bank's cards keep waiting. */
+    unbookable: string[];
+    /** The page's lost payments that have no note. */
+    without_note: bigint;
   };
   /** A completed refund. It never changes. Refunds made at feature level 1 are only counted in their charge. */
   Refund: {
@@ -4827,6 +5008,15 @@ export interface Schemas {
     /** Events at or after this log time are sent again. */
     since_time: string;
   };
+  /** Reports a payment. */
+  ReportFraud: {
+    /** Selects a leg by its payee, if the transfer has several. */
+    payee_account?: string;
+    /** Selects a leg by its payer, if the transfer has several. */
+    payer_account?: string;
+    /** The payment: `transfers/tr_…`. One of the tenant's accounts must have paid it. */
+    transfer: string;
+  };
   /**
    * One request in a batch: an idempotency key, exactly one operation, and `name` if that operation's own route has an
    *   id in its path.
@@ -4906,6 +5096,13 @@ export interface Schemas {
     periods: bigint;
     /** Why, for the lender: 1 to 200 bytes. */
     reason: string;
+  };
+  /** Asks for a report. */
+  RequestFraudReport: {
+    /** Selects a leg by its payee, if the wallet has paid several. */
+    payee_account?: string;
+    /** The payment: `transfers/tr_…`. */
+    transfer: string;
   };
   /** A rate limit. */
   RequestRate: {
@@ -5007,16 +5204,54 @@ export interface Schemas {
   };
   /** Removes a device key. */
   RevokeDeviceKey: Record<string, never>;
-  /** A decision of the risk engine. */
+  /** The findings of one rule on one day. */
+  RiskCount: {
+    /** The business day, such as `2026-12-31`. */
+    date: string;
+    /** Whether it ran in shadow. */
+    is_shadow: boolean;
+    /** The findings that it has matched. */
+    matched: bigint;
+    /** The rule's name. */
+    rule: string;
+    /** Those of them that were stopped, by any rule. */
+    stopped: bigint;
+  };
+  /** A decision of the risk engine, or a payment that a rule has stopped. */
   RiskDecision: {
     /** The amount of a challenged or held payment. */
     amount?: Schemas["Balance"];
     /** When it was recorded, in log time. */
     decide_time?: string;
+    /** Why a rule stopped it: `reported_payee`, `new_device`, `unusual_amount`, `frequency` or `other`. Empty if the risk engine decided. */
+    reason?: string;
     /** The transfer, hold, order or card, or else `requests/` and the key that the engine was sent. */
     subject: string;
     /** `allowed`, `allowed_by_default`, `challenged`, `held` or `denied`. */
     verdict: string;
+  };
+  /** A payment that the rules have flagged or stopped. One that is stopped and later pays has a finding for each. */
+  RiskFinding: {
+    /** The wallet. */
+    account: string;
+    /** The amount. */
+    amount: Schemas["Balance"];
+    /** When it was screened, in log time. */
+    create_time?: string;
+    /** Whether that has kept it from paying. It has not if a challenge was answered, the mode is `flag`, or no rule may stop it. */
+    is_stopped: boolean;
+    /** The account or the order that it pays. Absent for a card. */
+    payee?: string;
+    /** The sum of the points, without the shadow rules. */
+    points: bigint;
+    /** The rules that have matched. */
+    rules: Schemas["RiskRule"][];
+    /** The verdict if the shadow rules counted too. */
+    shadow_verdict: Schemas["RiskVerdict"];
+    /** The transfer, the hold, or the order at a bank. For a stopped payment: `requests/` and its key. */
+    subject: string;
+    /** The verdict, without the shadow rules. */
+    verdict: Schemas["RiskVerdict"];
   };
   /**
    * What an order's risk fund stands for. All but the estimate are waived or paid at confirmation, and cap the total.
@@ -5028,13 +5263,54 @@ export interface Schemas {
    *   - `estimate_order_cost`: The estimated cost. The service's risk cap limits the total.
    */
   RiskFundKind: "unspecified" | "deposit" | "advance" | "cash_deposit" | "estimate_order_cost";
-  /** Rotates an endpoint's keys. The previous keys stay in use for 24 hours. */
+  /**
+   * What a tenant's rules may do.
+   *
+   *   - `unspecified`: Not valid.
+   *   - `flag`: They stop nothing. A tenant from before feature level 6 starts here.
+   *   - `enforce`: Their verdicts apply.
+   */
+  RiskMode: "unspecified" | "flag" | "enforce";
+  /** The rules of one name. */
+  RiskRule: {
+    /** Whether it runs in shadow, and so affects no payment. */
+    is_shadow: boolean;
+    /** The name in the file. */
+    rule: string;
+  };
+  /** A tenant's rules. */
+  RiskRules: {
+    /** Whether these are the built-in rules, because the tenant has published none. */
+    is_default: boolean;
+    /** What they may do. */
+    mode: Schemas["RiskMode"];
+    /** Their names, in the order of the file. */
+    rules: Schemas["RiskRule"][];
+    /** The rule file, as it was published. */
+    text: string;
+  };
+  /**
+   * What the rules say of a payment.
+   *
+   *   - `unspecified`: Not set.
+   *   - `allow`: It pays.
+   *   - `flag`: It pays, and the tenant is told.
+   *   - `challenge`: It pays once the customer has answered with the password.
+   *   - `hold`: It does not pay now, and may be sent again.
+   *   - `deny`: It is rejected.
+   */
+  RiskVerdict: "unspecified" | "allow" | "flag" | "challenge" | "hold" | "deny";
+  /** Rotates an endpoint's keys. */
   RotateEndpointSecret: {
+    /** Keep the previous keys in use for 24 hours, because none has leaked. From feature level 6, one of the two must be set. */
+    keep_old_keys?: boolean;
     /** Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys. */
     revoke_old_keys?: boolean;
   };
   /** Rotates the keys of the tenant's endpoint. */
   RotateTenantEndpointSecret: {
+    /** Keep the previous keys in use for 24 hours, because none has leaked. From feature level 6, one of the two must be set. */
+    keep_old_keys?: boolean;
     /** Retire all earlier keys at once, because one has leaked. The receiver cannot read deliveries until it has the new keys. */
     revoke_old_keys?: boolean;
   };
@@ -5747,6 +6023,11 @@ export interface Schemas {
     /** Drops the scheduled dates and the `from_card` of the card's plan that the request omits. Without it, that is refused. */
     replace?: boolean;
   };
+  /** Sets the mode. */
+  SetRiskMode: {
+    /** The new mode. */
+    mode: Schemas["RiskMode"];
+  };
   /** Supplies inputs. */
   SetScoreInputs: {
     /** The inputs. */
@@ -5960,8 +6241,12 @@ export interface Schemas {
   };
   /** A bank payment in suspense. */
   SuspenseCase: {
+    /** The wallet of a payment that a restore has lost, if it is known: `accounts/acc_…`. Empty in the same cases as `bank`. */
+    account?: string;
     /** The amount. */
     amount: Schemas["Balance"];
+    /** Whether it is a refund that has reached the card. It is cleared when the merchant repeats the refund. */
+    awaits_refund?: boolean;
     /** The bank. Empty unless the payment belongs to the operator, or to the tenant that the operator is acting for. */
     bank?: string;
     /** When it was booked, in log time. */
@@ -5972,6 +6257,8 @@ export interface Schemas {
     is_collected: boolean;
     /** The reference to pass to `ClearSuspense`. */
     reference: string;
+    /** The tenant of `account`. */
+    tenant?: bigint;
   };
   /** A page of suspense items. */
   SuspenseList: {
@@ -6436,6 +6723,7 @@ export interface Schemas {
      *   - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
      *     subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
      *     idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+     *     The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
      */
     type: string;
   };
@@ -6443,6 +6731,11 @@ export interface Schemas {
   Withdraw: {
     /** The amount, at most 50,000.00. */
     amount: Schemas["Money"];
+  };
+  /** Withdraws reports. */
+  WithdrawFraudReport: {
+    /** The payment: `transfers/tr_…`. */
+    transfer: string;
   };
   /** Withdraws the authorization of a service. */
   WithdrawServiceAuthorization: Record<string, never>;
