@@ -88,6 +88,15 @@ impl Draft<'_> {
         if self.body.pending.len() < PENDING_MAX { Ok(()) } else { Err(Rejection::TooManyPending) }
     }
 
+    /// No bank is asked behind a shut gate, so that time does not count as its silence.
+    pub(super) fn restart_bank_waits(&mut self) {
+        if self.is_gate_shut() {
+            let (now, lost) = (self.now, &self.body.lost);
+            let is_open = |it: &&mut Pending| !it.is_confirmed && !lost.contains(&it.activity.id);
+            self.body.pending.iter_mut().filter(is_open).for_each(|it| it.since = now);
+        }
+    }
+
     /// When the wait for an activity begins. An activity that is backdated to a waiting line's date
     /// joins the existing wait. Otherwise overlapping requests could hold the date back forever.
     pub(super) fn wait_start(&self, activity: &Activity) -> Time {

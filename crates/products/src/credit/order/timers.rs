@@ -21,6 +21,7 @@ impl Draft<'_> {
 
     /// Moves to the next timer or towards today. Returns whether anything was due.
     pub(super) fn advance(&mut self) -> bool {
+        self.restart_bank_waits();
         self.collect_prepaid();
         self.book_confirmed();
         if self.retry_autopay() {

@@ -200,7 +200,10 @@ impl History {
         let repaid =
             || self.town.banks.paid(Bank::Payers).filter(|it| it.call.card.ends_with(RELIABLE));
         let is_by_hand = |row: &Row| row.call.amount.minor().is_multiple_of(UNIT);
-        for row in repaid().filter(|row| !is_by_hand(row)) {
+        // Without its note, a repayment may count too late to spare the interest.
+        let is_interest =
+            |row: &Row| self.rules != Rules::Newest && row.call.amount.minor() < 2 * UNIT;
+        for row in repaid().filter(|row| !is_by_hand(row) && !is_interest(row)) {
             // The borrower may pay on top of autopay, also in the second in which that runs.
             let counts =
                 |it: &&Row| it.at.plus_ms(if is_by_hand(it) { 1_000 } else { 0 }) <= row.at;
@@ -224,7 +227,11 @@ impl History {
         });
         let agrees = |side: usize| (paid[side] - left[side]..=paid[side]).contains(&booked[side]);
         ensure(agrees(0) && agrees(1), || {
-            format!("the books have {booked:?}, and the banks {paid:?}")
+            let order =
+                |row: &Row| live.order(row.order()).map(|it| repayment::Body::of(&it).progress);
+            let rows =
+                banks.rows.iter().map(|it| (it.call.amount.minor(), it.is_paid, it.at, order(it)));
+            format!("the books have {booked:?}, and the banks {paid:?}: {:?}", Vec::from_iter(rows))
         })
     }
 
