@@ -178,6 +178,17 @@ fn an_account_with_an_owner_has_limits_from_its_first_gift_on() {
 }
 
 #[test]
+fn an_erased_wallet_has_its_own_group_in_a_trial_balance() {
+    let cluster = cluster();
+    let wallet = open(&cluster, "--tenant 9 --metadata gl=2100");
+    let report = || cluster.run("trial-balance --tenant 9 --group-by gl").1;
+    assert!(report().contains("gl=2100"));
+    cluster.json(&format!("account close {wallet} --tenant 9"));
+    cluster.json(&format!("closure erase {wallet} --tenant 9"));
+    until("its group changes", || report().contains("gl=(erased)").then_some(()));
+}
+
+#[test]
 fn a_credit_cap_of_zero_is_refused() {
     let publish = "tables publish credit.free --effective 2099-01-01T00:00:00+08:00";
     for cap in ["exposure_cap_minor", "cost_cap_ppm"] {
