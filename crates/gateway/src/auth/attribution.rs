@@ -1,7 +1,7 @@
 //! Attaches the caller's identity and reason to privileged requests.
 
 use access::Remote;
-use ledger::directory::Name;
+use ledger::directory::{Name, Reporter};
 use ledger::{Attribution, Command};
 use wire::audit_log::{actor, read_reason};
 use wire::convert::{Intent, Refusal};
@@ -42,7 +42,7 @@ impl Grant {
 /// itself.
 pub(crate) const fn is_privileged(command: &Command) -> bool {
     if let Command::Direct { name, .. } = command {
-        return !matches!(name, Name::Alias(..));
+        return !matches!(name, Name::Alias(..) | Name::FraudReport(_, Reporter::Customer, _));
     }
     matches!(
         command,

@@ -101,6 +101,8 @@ impl OperatorWrite {
 fn subject(command: &Command) -> String {
     if let Command::Direct { name: Name::Alias(_, alias), .. } = command {
         format!("aliases/acc_{alias}")
+    } else if let Command::Direct { record: Record::FraudReport(report), .. } = command {
+        report.payer.to_string()
     } else if let Command::Post { hold, .. } | Command::Void { hold } = command {
         hold.to_string()
     } else if let Command::Transaction { action, .. } = command

@@ -14,7 +14,7 @@ use crate::support::sim::BankSim;
 use crate::support::{Cluster, free};
 
 /// The first words of methods that only read.
-const READS: &str = "Get List BatchList Find Lookup Read Watch Download Export Audit Divide";
+const READS: &str = "Get List BatchList Find Lookup Read Watch Download Export Audit Divide Count";
 
 fn table() -> String {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/system/wallets/consent.txt");
