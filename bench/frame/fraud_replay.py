@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from peers.common import free_port
 
 from . import node, ours
-from .clients import Http, Refused
+from .clients import ATTEMPTS_MAX, Http, Refused
 from .fraud_data import DAY, DELAY, HOUR, Payment, moment, write_table
 from .population import each
 
@@ -44,7 +44,7 @@ class Cluster:
 
     def __init__(self, port: int, protected: set[int]) -> None:
         self.protected = protected
-        self.port, self.http, self.keys = port, Http(port), (f"key-{number}" for number in itertools.count())
+        self.port, self.keys = port, (f"key-{number}" for number in itertools.count())
         self.private = ec.generate_private_key(ec.SECP256R1())
         self.public = base64url(self.private.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo))
         self.wallets: dict[int, str] = {}
@@ -57,12 +57,18 @@ class Cluster:
         text = "" if body is None else json.dumps(body)
         key = f"Idempotency-Key: {next(self.keys)}\r\n" if text and path not in ("batches", "clock:advance") else ""
         head = f"Host: 127.0.0.1\r\nGrpc-Timeout: 60S\r\n{key}Content-Type: application/json\r\nContent-Length: {len(text)}"
-        return await (http or self.http).call(f"{'POST' if text else 'GET'} /v1/{path} HTTP/1.1\r\n{head}\r\n\r\n{text}")
+        # A kept connection would be closed as idle while the wallets are enrolled.
+        with closing(Http(self.port)) as new:
+            return await (http or new).call(f"{'POST' if text else 'GET'} /v1/{path} HTTP/1.1\r\n{head}\r\n\r\n{text}")
 
     async def submit(self, requests: Iterable[object]) -> list[Any]:
         posted = []
         for batch in itertools.batched(requests, BATCH):
-            outcomes = (await self.call("batches", {"requests": batch}))["outcomes"]
+            for _ in range(ATTEMPTS_MAX):
+                outcomes = (await self.call("batches", {"requests": batch}))["outcomes"]
+                if not any(it.get("failed", {}).get("retryable") for it in outcomes):
+                    break
+                await asyncio.sleep(1)
             if failed := [it for it in outcomes if "posted" not in it]:
                 raise Refused(f"a batch was not posted: {failed[0]}")
             posted += [it["posted"] for it in outcomes]
@@ -149,13 +155,8 @@ passwords = {{ secret = "passwords.secret" }}
 test_clock = {{ start = "{moment(payments[0].second - 2 * DAY).isoformat()}" }}
 """, encoding="utf-8")
     cluster = Cluster(http, protected)
-
-    async def run() -> tuple[dict[str, Payment], Scores]:
-        with closing(cluster.http):
-            return await play(cluster, payments, week, rules.read_text(encoding="utf-8"))
-
     with node.started(topology, folder / "data"):
-        by_id, scores = asyncio.run(run())
+        by_id, scores = asyncio.run(play(cluster, payments, week, rules.read_text(encoding="utf-8")))
         subprocess.run([ours.BINARY, "export", folder / "books", "--endpoint", f"http://{grpc}", "--timeout", "60s"], check=True, stdout=subprocess.DEVNULL)
     write_table(folder / "frauds.csv", "transfer_id reported_at", cluster.reports)
     write_table(folder / "wallets.csv", "account", ([cluster.wallets[it]] for it in protected))
