@@ -2,7 +2,7 @@
 """Trains a small LightGBM model on a backtest's features, and prints it as a rule file.
 
     pip install lightgbm
-    paycore risk backtest books --reports frauds.csv --features features.csv
+    paycore risk backtest books --wallets wallets.csv --reports frauds.csv --features features.csv
     examples/train_risk_rules.py features.csv > model.rules
 
 Publishing replaces all of a tenant's rules, so append the output to those of `paycore risk rules`.

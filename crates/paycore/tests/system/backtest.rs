@@ -168,7 +168,8 @@ fn a_backtest_gives_each_payment_the_points_and_the_verdict_that_the_ledger_gave
     }
     let day = home.join("csv/transfers/day=2027-01-10");
     fs::remove_file(day.read_dir().unwrap().next().unwrap().unwrap().path()).unwrap();
-    let (_, _, error) = cluster.run("risk backtest csv");
+    assert!(cluster.run("risk backtest parquet").2.contains("--wallets"));
+    let (_, _, error) = cluster.run("risk backtest csv --all-payers");
     assert!(error.contains("has lost some of its files */day=2027-01-10/"), "{error}");
 }
 
@@ -209,6 +210,7 @@ impl Files {
     fn backtest(&self, flags: &str) -> Result<String, String> {
         let mut command = Command::new(BINARY);
         command.args(["risk", "backtest"]).args(flags.split_whitespace());
+        command.args((!flags.contains("--wallets")).then_some("--all-payers"));
         let output =
             command.current_dir(&self.0).env_clear().env("HOME", self.0.path()).output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap();

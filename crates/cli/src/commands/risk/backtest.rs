@@ -31,7 +31,7 @@ use crate::commands::export::failure;
 /// It runs the ledger's own function, and needs no cluster.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Example:\n  paycore risk backtest books --rules wallet.rules --reports frauds.csv"
+    after_help = "Example:\n  paycore risk backtest books --rules wallet.rules --reports frauds.csv --wallets wallets.csv"
 )]
 pub(super) struct Args {
     /// Folder, or s3://BUCKET/PREFIX, that `paycore export` has written
@@ -43,9 +43,12 @@ pub(super) struct Args {
     /// Table of the known frauds, with the columns transfer_id and reported_at
     #[arg(long, value_name = "FILE")]
     reports: Option<PathBuf>,
-    /// Table of the protected wallets, with the column account [default: every payer is one]
-    #[arg(long, value_name = "FILE")]
+    /// Table of the protected wallets, with the column account. An export does not say which they are
+    #[arg(long, value_name = "FILE", required_unless_present = "all_payers")]
     wallets: Option<PathBuf>,
+    /// Take every payer for a protected wallet, also a merchant
+    #[arg(long, conflicts_with = "wallets")]
+    all_payers: bool,
     /// Score only payments at or after this time. Earlier ones still form the habits
     #[arg(long, value_name = "TIME")]
     since: Option<Timestamp>,
@@ -108,7 +111,7 @@ impl Args {
             return Err(Failure::usage(why).with_hint("check --since, --until and --wallets"));
         }
         file.map(FeatureFile::finish).transpose()?;
-        screen.show(&tally.summary(&replay, self.wallets.is_some()))
+        screen.show(&tally.summary(&replay))
     }
 
     /// Reads the export once for what a payment needs from later days, and for the features that it lacks.

@@ -90,8 +90,6 @@ pub(super) struct Summary {
     unmatched_report_rows: Vec<u64>,
     #[serde(skip)]
     has_reports: bool,
-    #[serde(skip)]
-    has_wallets: bool,
 }
 
 pub(super) struct Tally {
@@ -142,17 +140,11 @@ impl Tally {
         matches!(self.summary.payments, Count { frauds: 0, honest: 0 })
     }
 
-    pub(super) fn summary(self, replay: &Replay, has_wallets: bool) -> Summary {
+    pub(super) fn summary(self, replay: &Replay) -> Summary {
         let (unmatched_report_rows, approximate_wallets) =
             (replay.unmatched_reports(), replay.approximate_wallets());
         let unscored_frauds = replay.unscored_frauds;
-        Summary {
-            unmatched_report_rows,
-            approximate_wallets,
-            unscored_frauds,
-            has_wallets,
-            ..self.summary
-        }
+        Summary { unmatched_report_rows, approximate_wallets, unscored_frauds, ..self.summary }
     }
 }
 
@@ -198,9 +190,6 @@ impl Summary {
         }
         if !self.has_reports {
             notes.push("Without --reports, every payment counts as honest.".to_owned());
-        }
-        if !self.has_wallets {
-            notes.push("Without --wallets, every payer counts as a protected wallet.".to_owned());
         }
         if let [first, ..] = *self.unmatched_report_rows {
             let count = self.unmatched_report_rows.len();
