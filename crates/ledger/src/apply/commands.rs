@@ -128,9 +128,7 @@ impl Ledger {
                 return self.run_action(position, request, *order, action, fetched);
             }
             Command::Remember { .. } if self.has(Feature::CardRecovery) => {}
-            Command::Backfill { .. } | Command::Remember { .. } => {
-                return Err(Rejection::InvalidCommand);
-            }
+            Command::Backfill { .. } | Command::Remember { .. } => Err(Rejection::InvalidCommand)?,
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry, fetched)?,
             Command::Deny { subject, .. } => {
                 self.index_denial(*tenant, *subject, request.key);
@@ -142,9 +140,7 @@ impl Ledger {
             Command::Extend { hold, timeout_ms } => {
                 self.extend_hold(*tenant, *hold, *timeout_ms, fetched)?;
             }
-            Command::Deliver { .. } | Command::Report { .. } => {
-                unreachable!("handled before the key lookup")
-            }
+            Command::Deliver { .. } | Command::Report { .. } => unreachable!("these have no key"),
         }
         Ok(None)
     }

@@ -37,6 +37,12 @@ impl Body {
         self.recovery.is_orphan.then(|| (awaited, self.patience_ends()))
     }
 
+    /// Until when it refuses payments like itself. One that no call has made has no key, and has yet to tell the customer record.
+    pub(super) fn refuses_repeats_until(&self) -> Option<Time> {
+        let is_waiting = self.recovery.is_orphan && self.course.is_none();
+        (is_waiting && self.receipt.is_none()).then(|| self.patience_ends())
+    }
+
     const fn patience_ends(&self) -> Time {
         self.recovery.at.plus_ms(PATIENCE_MS)
     }
@@ -50,14 +56,17 @@ impl Body {
 }
 
 /// Whether a payment that has not begun must wait for its wallet. A debit also waits for the end of a freeze, which may be lost too.
-/// A payout that has waited goes on to wait for its money. A refund never waits, or the merchant's repeat could overtake it.
+/// A payout that has waited goes on to wait for its money. A schedule or a collection waits for the customer record, which must hear of it.
+/// A refund never waits, or the merchant's repeat could overtake it.
 pub(super) fn awaits_wallet(body: &Body, present: Present<'_>, drawable: u64) -> bool {
     let Body { terms, recovery, .. } = body;
     let is_ready = present.account(terms.account).is_some_and(|wallet| match terms.from {
         Some(_) => !wallet.freezes.stops_debit(),
         None => !recovery.is_orphan || terms.whole().is_ok_and(|it| it.minor() <= drawable),
     });
-    !is_ready
+    let record = terms.customer().filter(|_| body.receipt.is_none());
+    let has_record = record.is_none_or(|(record, _)| present.open_order(record).is_some());
+    !(is_ready && has_record)
         && terms.kind != Kind::Refund
         && terms.lender().is_none()
         && present.now < body.patience_ends()

@@ -168,12 +168,13 @@ fn group_of(bank: u16, slot: Slot, side: Bank) -> u128 {
         | u128::from(side == Bank::Payers)
 }
 
-/// The [group](ledger::Links::group) of an order, if it is a doubt.
-pub(super) fn group(order: OrderId, Body { terms, recovery, .. }: &Body) -> Option<u128> {
+/// The [group](ledger::Links::group) of an order, if it refuses repeats.
+pub(super) fn group(order: OrderId, body: &Body) -> Option<u128> {
+    let Body { terms, recovery, .. } = body;
     let side = if terms.from.is_some() { Bank::Payers } else { Bank::Cards };
     terms
         .card(side)
-        .filter(|_| recovery.is_doubt)
+        .filter(|_| recovery.is_doubt || body.refuses_repeats_until().is_some())
         .map(|card| group_of(card.bank, order.slot(), side))
 }
 
@@ -216,11 +217,14 @@ fn alike(new: &Repeat<'_>, present: Present<'_>) -> impl Iterator<Item = (Amount
             "" => doubt.recovered_for().is_none_or(|account| account == new.account),
             token => token == new.card.card,
         };
-        doubt.recovery.is_doubt && is_same_card && new.amounts.contains(&doubt.terms.amount.minor())
+        is_same_card && new.amounts.contains(&doubt.terms.amount.minor())
     };
     let shorter = if new.is_scheduled { DOUBT_MS - SCHEDULE_DOUBT_MS } else { 0 };
-    let ends = move |doubt: Body| (doubt.terms.amount, doubt.until.minus_ms(shorter));
-    doubts.filter(is_alike).map(ends).filter(move |(_, until)| present.now < *until)
+    let ends = move |doubt: Body| {
+        let of_doubt = doubt.recovery.is_doubt.then(|| doubt.until.minus_ms(shorter));
+        Some((doubt.terms.amount, of_doubt.or_else(|| doubt.refuses_repeats_until())?))
+    };
+    doubts.filter(is_alike).filter_map(ends).filter(move |(_, until)| present.now < *until)
 }
 
 /// [`check_repeat`] for each card of a payment that is being created.

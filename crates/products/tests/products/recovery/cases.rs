@@ -285,6 +285,19 @@ fn a_new_customers_payments_are_booked_when_the_wallet_and_the_line_are_back() {
 }
 
 #[test]
+fn a_new_customers_service_order_is_not_collected_again() {
+    let mut town = Town::new(LEVEL_MAX);
+    town.lose(|town| town.first_ride(LOST));
+    town.recover();
+    town.wait(5 * HOUR_MS);
+    town.first_ride(LOST);
+    town.wait(3 * DAY_MS);
+    let order = service_order::Body::read(&town.live.order(service_order_id(LOST)).unwrap());
+    assert_eq!(order.unwrap().state(town.live.now), ServiceOrderState::Done);
+    assert_eq!((town.banks.sum(Bank::Payers), town.balance(newcomer(LOST))), (AMOUNT, 0));
+}
+
+#[test]
 fn a_repayment_whose_debt_was_lost_too_pays_that_when_it_is_repeated() {
     let mut town = Town::new(LEVEL_MAX);
     town.lose(|town| (town.draw(AMOUNT), town.repay(AMOUNT)));

@@ -186,8 +186,8 @@ impl Call {
                 let plan = NewPlan { card: PLANNED, from: None, currency, entries };
                 vec![tell(SHOPPER, &customer::Action::Card(CardAction::SetPlan(plan)))]
             }
-            Self::CollectedService => service_order(number, false),
-            Self::ServicePaidByHand => service_order(number, true),
+            Self::CollectedService => service_order(SHOPPER, number, false),
+            Self::ServicePaidByHand => service_order(SHOPPER, number, true),
             Self::CreditRepayment => {
                 let (card, allocation) = (Some(FOR_CREDIT), Allocation::OldestFirst);
                 vec![on_line(BORROWER, &credit::Action::Repay { amount, card, allocation })]
@@ -216,7 +216,7 @@ pub(super) fn service_order_id(number: u64) -> OrderId {
     service_order::order_id(TENANT, SHOP, &number.to_string())
 }
 
-fn service_order(number: u64, is_pay_later: bool) -> Vec<Command> {
+fn service_order(customer: AccountId, number: u64, is_pay_later: bool) -> Vec<Command> {
     use service_order::Action::{Complete, Confirm, Pay};
     let (order, total) = (service_order_id(number), number * UNIT);
     let terms = service_order::Terms {
@@ -233,7 +233,7 @@ fn service_order(number: u64, is_pay_later: bool) -> Vec<Command> {
     };
     let lines = Lines { items: vec![Item::new("Ride", total)], discounts: Vec::new() };
     let by_hand = is_pay_later.then_some(Pay(Source::Card(DEBITED)));
-    let actions = [Confirm(SHOPPER), Complete { lines, total }].into_iter().chain(by_hand);
+    let actions = [Confirm(customer), Complete { lines, total }].into_iter().chain(by_hand);
     let acts = actions.map(|action| Command::Act { order, action: action.encode() });
     std::iter::once(make(order, terms.encode())).chain(acts).collect()
 }
@@ -254,6 +254,16 @@ fn signing_up(account: AccountId, opening: u64, cards: u64) -> Vec<Command> {
     }
     let bind = |id| tell(account, &customer::Action::Bind(card(account, id)));
     commands.into_iter().chain((1..=cards).map(bind)).collect()
+}
+
+fn joining_services(account: AccountId) -> [Command; 2] {
+    let inputs = score::Inputs { social: Some(900), assets: Some(900), ..Default::default() };
+    let terms = score::Terms { account, born: born(), guardian_consent: String::new(), inputs };
+    let prefer = ServiceAction::Prefer(vec![Source::Card(DEBITED)]);
+    [
+        make(score::record_id(TENANT, account), terms.encode()),
+        tell(account, &customer::Action::Service(prefer)),
+    ]
 }
 
 fn new_line(account: AccountId) -> Command {
@@ -331,16 +341,16 @@ impl Town {
         self.must(TENANT, make(service(), terms.encode()));
         let action = service::Action::Waive { to: Stage::Live }.encode();
         self.must(TENANT, Command::Act { order: service(), action });
-        let inputs = score::Inputs { social: Some(900), assets: Some(900), ..Default::default() };
-        let terms = score::Terms {
-            account: SHOPPER,
-            born: born(),
-            guardian_consent: String::new(),
-            inputs,
-        };
-        self.must(TENANT, make(score::record_id(TENANT, SHOPPER), terms.encode()));
-        let prefer = ServiceAction::Prefer(vec![Source::Card(DEBITED)]);
-        self.must(TENANT, tell(SHOPPER, &customer::Action::Service(prefer)));
+        joining_services(SHOPPER).into_iter().for_each(|it| self.must(TENANT, it));
+    }
+
+    /// A new customer signs up, and takes a ride.
+    pub(super) fn first_ride(&mut self, number: u64) {
+        let account = newcomer(number);
+        self.open(account, 0, 2);
+        let commands =
+            joining_services(account).into_iter().chain(service_order(account, number, false));
+        commands.for_each(|it| self.must(TENANT, it));
     }
 
     /// The shop refunds a part of a charge.
