@@ -199,6 +199,16 @@ fn whole(
     if total != 0 && !has_amount(&whole, total) {
         whole.contradiction = Some("its amount differs from the total of its batch");
     }
+    // A credit may be smaller than what was sent, by charges. If it is larger, it has more than this payment.
+    let single = details.first().filter(|_| details.len() == 1);
+    let stated = single.into_iter().chain([&element]).flat_map(|it| {
+        ["AmtDtls/TxAmt/Amt", "AmtDtls/InstdAmt/Amt"]
+            .into_iter()
+            .filter_map(move |path| it.find(path))
+    });
+    if stated.filter_map(|it| amount(it, currency).ok()).any(|it| (1..whole.amount).contains(&it)) {
+        whole.contradiction = Some(codes::TOO_LARGE);
+    }
     Ok(whole)
 }
 
@@ -292,11 +302,16 @@ fn read_codes(entry: &mut Entry, element: Element<'_>) {
     if element.find("Refs/MndtId").is_some() && entry.nature == Nature::Unspecified {
         entry.nature = Nature::Collection;
     }
-    if let Some(family) = element.find("BkTxCd/Domn/Fmly") {
-        codes::read_iso(entry, &family.text(&["Cd"]), &family.text(&["SubFmlyCd"]));
-    } else if let Some(own) = element.find("BkTxCd/Prtry/Cd") {
+    let (family, unknown) = (element.find("BkTxCd/Domn/Fmly"), entry.unknown_code.take());
+    if let Some(own) = element.find("BkTxCd/Prtry/Cd") {
         codes::read_proprietary(entry, &own.content());
     }
+    if let Some(family) = family {
+        // Beside a standard code, the bank's own need not be known.
+        entry.unknown_code = None;
+        codes::read_iso(entry, &family.text(&["Cd"]), &family.text(&["SubFmlyCd"]));
+    }
+    entry.unknown_code = unknown.or(entry.unknown_code.take());
     if entry.is_return && entry.contradiction == Some(codes::WRONG_SIDE) {
         entry.contradiction = None;
     }

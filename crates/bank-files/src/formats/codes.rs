@@ -4,6 +4,7 @@ use crate::statement::{Entry, Nature};
 use crate::text::clip;
 
 pub(super) const WRONG_SIDE: &str = "its code is that of a payment in the other direction";
+pub(super) const TOO_LARGE: &str = "it is larger than the amount that was sent";
 
 fn mark_as_unknown(entry: &mut Entry, code: &str) {
     entry.unknown_code = Some(clip(code, 35).to_owned());
@@ -13,7 +14,11 @@ fn mark_as_unknown(entry: &mut Entry, code: &str) {
 pub(super) fn read_iso(entry: &mut Entry, family: &str, kind: &str) {
     let mut is_known = true;
     match family {
-        "RDDT" | "IDDT" | "CCRD" | "ICHQ" => entry.nature = Nature::Collection,
+        "RDDT" | "IDDT" | "CCRD" | "ICHQ" => {
+            if entry.nature != Nature::Batch {
+                entry.nature = Nature::Collection;
+            }
+        }
         "" | "RCDT" | "ICDT" | "RRCT" | "IRCT" | "RCCN" | "ICCN" | "ACCB" | "CNTR" | "NTAV"
         | "MCOP" | "MDOP" | "OPCL" | "OTHR" => {}
         _ => is_known = false,

@@ -240,6 +240,7 @@ fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, String> {
         ..Entry::default()
     };
     codes::read_swift(&mut entry, kind);
+    check_original(&mut entry, &details.concat(), currency);
     entry.other_references.extend(Some(reference(customer)).filter(|it| !it.is_empty()));
     entry.wording.add(entry.other_references.iter().map(String::as_str));
     entry.wording.add(details.iter().copied());
@@ -272,11 +273,25 @@ fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
     if let Some(Ok(charges)) = charges.map(|it| amount(it, currency)) {
         entry.charges = -charges;
     }
+    if after(["/NRTX/", "/SUM/"]).and_then(|it| it.trim().parse::<u64>().ok()) > Some(1) {
+        entry.nature = Nature::Batch;
+    }
+    check_original(entry, &text, currency);
     let text = tidy(&text);
     if !entry.text.is_empty() && !text.is_empty() {
         entry.text.push(' ');
     }
     entry.text.push_str(&text);
+}
+
+/// A credit may be smaller than the original amount, by charges. If it is larger, it has more than this payment.
+fn check_original(entry: &mut Entry, text: &str, currency: Currency) {
+    let stated = text.split("/OCMT/").skip(1).filter_map(|it| it.strip_prefix(currency.code()));
+    let mut amounts =
+        stated.filter_map(|it| amount(it.split(['/', ' ', '\n']).next()?, currency).ok());
+    if amounts.any(|it| (1..entry.amount).contains(&it)) {
+        entry.contradiction = Some(codes::TOO_LARGE);
+    }
 }
 
 fn subfield_separator(first_line: &str) -> Option<char> {

@@ -36,7 +36,7 @@ pub struct Status {
     /// The reasons' codes and texts.
     pub reason: String,
     reason_codes: Vec<String>,
-    /// The payment's amount and currency, if the file repeats them.
+    /// The amount and, for a payment, the currency, if the file repeats them.
     amount: Option<(String, String)>,
     is_contradicted: bool,
 }
@@ -78,7 +78,8 @@ impl Status {
 
     pub(crate) fn may_have_amount(&self, minor: i128, currency: Currency) -> bool {
         self.amount.as_ref().is_none_or(|(amount, code)| {
-            code == currency.code() && fields::amount(amount, currency) == Ok(minor)
+            (code.is_empty() || code == currency.code())
+                && fields::amount(amount, currency) == Ok(minor)
         })
     }
 
@@ -144,10 +145,12 @@ pub(super) fn read(report: Element<'_>) -> Result<StatusReport, Fault> {
             let ids = ["OrgnlEndToEndId", "OrgnlInstrId"].map(|tag| reference(&it.text(&[tag])));
             let amount = it.find("OrgnlTxRef/Amt/InstdAmt");
             let status = block.within(it, "TxSts");
+            // Our orders have the same reference in both.
+            let names_two = ids.iter().all(|it| it.starts_with("PY")) && ids[0] != ids[1];
             payments.push(Status {
                 reference: ids.into_iter().find(|it| !it.is_empty()).unwrap_or_default(),
                 amount: amount.map(|it| (it.content(), squeeze(it.attribute("Ccy")))),
-                is_contradicted: status.is_contradicted || status.is_mixed(),
+                is_contradicted: status.is_contradicted || status.is_mixed() || names_two,
                 ..status
             });
         }
@@ -178,6 +181,7 @@ pub(super) fn read(report: Element<'_>) -> Result<StatusReport, Fault> {
     let is_explained = payments.iter().any(|it| !it.is_acceptance() && it.code != "RCVC");
     order.is_contradicted |= order.is_mixed() && !is_explained;
     order.reference = group.need("OrgnlMsgId")?.content();
+    order.amount = group.find("OrgnlCtrlSum").map(|it| (it.content(), String::new()));
     let created = Day::parse(&report.text(&["GrpHdr/CreDtTm"])).ok();
     let count = totals.into_iter().min();
     Ok(StatusReport { created, order, payments, count })

@@ -60,9 +60,13 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
                     return Some(Verdict::Doubt(doubt.among(names)));
                 }
                 taken.extend(names.iter().map(|it| (*it, item.amount > 0)));
-                let is_wire = !may_be_payout(entry) && ruling.named().is_some();
-                let caveat = is_wire.then(|| "it is not marked as a return, and names a customer".to_owned());
-                return Some(match rules.caveat(entry).or(caveat) {
+                let caveat = if item.amount > 0 {
+                    (!entry.is_return && ruling.named().is_some()).then_some("it is not marked as a return, and names a customer")
+                } else {
+                    let is_misdirected = names.len() == 1 && paid.clone().all(|it| pays_another(entry, it));
+                    is_misdirected.then_some("it went to another account than the payee's")
+                };
+                return Some(match rules.caveat(entry).or(caveat.map(str::to_owned)) {
                     Some(why) => Verdict::Is(shares).proposed(why, names),
                     None => Verdict::Is(shares),
                 });
@@ -161,6 +165,7 @@ fn is_possible(Open { item, entry, ruling }: &Open<'_>, it: &Standing) -> bool {
         && days.1 >= it.earliest
         && entry.map_or(fits && item.amount < 0, |entry| {
             fits && may_be_payout(entry) && (item.amount > 0 || !pays_another(entry, it))
+                || is_like && item.amount < 0 && is_with_payee(entry, it)
                 || may_come_back(entry, ruling.named(), it)
         })
 }
@@ -168,9 +173,6 @@ fn is_possible(Open { item, entry, ruling }: &Open<'_>, it: &Standing) -> bool {
 /// Whether a credit that no code marks as a return may be one, and would go to another account than the payer's. What names
 /// that account may be the payout's own payee or memo.
 pub(super) fn may_come_back(entry: &Entry, named: Option<AccountId>, payout: &Standing) -> bool {
-    let is_from_payee = || {
-        !entry.party_account.is_empty() && payout.payee.is_some() && !pays_another(entry, payout)
-    };
     let echoes_memo =
         || entry.wording.references().iter().any(|it| payout.remittance.contains(&it.to_string()));
     // Banks take their charges out of a return.
@@ -178,8 +180,12 @@ pub(super) fn may_come_back(entry: &Entry, named: Option<AccountId>, payout: &St
         && !entry.is_return
         && payout.returned_by.is_none()
         && (payout.earliest..=payout.due.plus(RETURN_DAYS_MAX)).contains(&entry.date())
-        && (is_from_payee() || payout.remittance.contains("RF") && echoes_memo())
+        && (is_with_payee(entry, payout) || payout.remittance.contains("RF") && echoes_memo())
         && named.is_none_or(|it| it.to_string() != payout.payout.terms.payer)
+}
+
+fn is_with_payee(entry: &Entry, payout: &Standing) -> bool {
+    !entry.party_account.is_empty() && payout.payee.is_some() && !pays_another(entry, payout)
 }
 
 fn pays_another(entry: &Entry, payout: &Standing) -> bool {

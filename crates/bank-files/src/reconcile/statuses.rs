@@ -125,7 +125,9 @@ fn verdicts<'a>(
 ) -> BTreeMap<String, (Standing, &'a Status, Verdict)> {
     let (mut work, mut rest) =
         (BTreeMap::<_, (Standing, &Status, Verdict)>::new(), (order, order.verdict()));
-    if rest.1 != Verdict::Pending && count.is_some_and(|it| it != members.len()) {
+    let is_whole = count.is_none_or(|it| it == members.len())
+        && order.may_have_amount(members.iter().map(Standing::amount).sum(), mirror.currency);
+    if rest.1 != Verdict::Pending && !is_whole {
         rest.1 = Verdict::CONTRADICTED;
     }
     for (status, payouts) in payments.iter().zip(listed) {
@@ -138,6 +140,7 @@ fn verdicts<'a>(
         }
         let Ok([it]) = <[Standing; 1]>::try_from(payouts) else { continue };
         let is_plain = status.may_have_amount(it.amount(), mirror.currency)
+            && (members.is_empty() || it.payout.order == order.reference)
             && work.get(it.reference()).is_none_or(|(.., earlier)| *earlier == verdict);
         work.insert(
             it.reference().to_owned(),

@@ -137,10 +137,29 @@ fn what_is_not_understood_is_not_booked() {
     account.state(8, &entries, &["proposed", "proposed", "only_at_bank"]);
     assert_eq!(account.booked(), "c-7 1");
 
+    let sums = [(900, WIRE, "/OCMT/EUR60,/REMI/#7"), (900, WIRE, "/NRTX/2/REMI/#7")];
+    Account::new().state(8, &sums, &["proposed", "only_at_bank"]);
+
     let wire = invoice("CRDT", "", "#7");
+    let mut tested = Account::new();
+    let header = "<Document><GrpHdr><AddtlInf>SPS/2.0/TEST</AddtlInf></GrpHdr>";
+    let notice = tested.camt(None, std::slice::from_ref(&wire)).replace("<Document>", header);
+    tested.read(&notice, &[]);
+    assert_eq!(tested.booked(), "");
     for (from, to, expected) in [
         ("<SubFmlyCd>", "<SubFmlyCd>ZZZZ", &["proposed"][..]),
         ("<Fmly>", "<Fmly><Cd>ICDT</Cd>", &["proposed"]),
+        ("</Domn>", "</Domn><Prtry><Cd>NTRF+189</Cd></Prtry>", &["only_at_bank"]),
+        (
+            "<NtryDtls>",
+            "<AmtDtls><TxAmt><Amt Ccy='EUR'>5</Amt></TxAmt></AmtDtls><NtryDtls>",
+            &["proposed"],
+        ),
+        (
+            "</RmtInf>",
+            "<Strd><CdtrRefInf><Ref>1</Ref></CdtrRefInf></Strd><Strd><CdtrRefInf><Ref>2</Ref></CdtrRefInf></Strd></RmtInf>",
+            &["proposed"],
+        ),
         ("<Sts>", "<RvslInd>maybe</RvslInd><Sts>", &["proposed"]),
         ("<TxDtls>", "<TxDtls><Amt Ccy='EUR'>70</Amt>", &["proposed"]),
         ("<TxDtls>", "<TxDtls><Amt Ccy='CHF'>5</Amt>", &["proposed"]),
@@ -293,6 +312,17 @@ fn a_credit_that_may_be_an_unmarked_return_goes_to_no_other_customer() {
     account.state(10, &[(-400, &format!("NTRF{}", values(&order, "<EndToEndId>")[0]), "")], &[]);
     account.state(11, &[(390, WIRE, &format!("166?20RETOURE #7?31{PAYEE}"))], &["ambiguous"]);
     assert_eq!(account.booked(), "seller -400");
+}
+
+#[test]
+fn a_debit_whose_payee_or_code_speaks_against_the_rest_is_not_booked() {
+    let mut account = Account::new();
+    let order = account.pay("a,400 b,70", false).remove(0);
+    let quoted = format!("NTRF{}", values(&order, "<EndToEndId>")[0]);
+    let drawn = format!("105?31{PAYEE}");
+    let entries = [(-400, &*quoted, "116?31DE02500105170137075030"), (-70, "NDDTNONREF", &*drawn)];
+    account.state(10, &entries, &["proposed", "ambiguous"]);
+    assert_eq!(account.booked(), "");
 }
 
 #[test]
