@@ -1,6 +1,7 @@
 """A bank adapter with a durable table of payments. To connect a real bank, replace the class `Bank`.
 
-Usage: python3 adapter.py SECRET_FILE [PORT] [--files-at-once]
+Usage: python3 adapter.py SECRET_FILE --create    # once
+       python3 adapter.py SECRET_FILE [PORT] [--files-at-once]
 """
 
 import argparse
@@ -28,17 +29,16 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("secret", type=Path)
 parser.add_argument("port", type=int, nargs="?", default=7300)
 parser.add_argument("--files-at-once", action="store_true", help="serve a day's file before 10:00 on the next day")
+parser.add_argument("--create", action="store_true", help="create an empty table, and exit")
 options = parser.parse_args()
 secret: bytes = options.secret.read_bytes().strip()
 
+# An empty table in place of a lost one would take every repeat for a new payment.
+if not options.create and not Path("adapter.db").exists():
+    raise SystemExit("adapter.db is missing; put it back, or pass --create before the first start")
 database = sqlite3.connect("adapter.db", check_same_thread=False)
 database.row_factory = sqlite3.Row
-database.executescript("""
-    PRAGMA synchronous = FULL;
-    CREATE TABLE IF NOT EXISTS payments (id INTEGER PRIMARY KEY, reference UNIQUE, card, amount_minor, currency, is_debit,
-                                         valid_until_ms, cluster, epoch, note, status);
-    CREATE TABLE IF NOT EXISTS restores (cluster, restore, epoch, fences_unnamed, PRIMARY KEY (cluster, restore));
-""")
+database.execute("PRAGMA synchronous = FULL")
 # It makes the fence and the insert of a payment one step.
 database_lock = threading.Lock()
 
@@ -59,6 +59,9 @@ def is_mac(shown: str, *parts: str | bytes) -> bool:
 class Bank:
     """Stands in for a card network. Like a real one, it knows a payment by a short number, and pays as often as it is asked."""
 
+    # It takes half a minute to pay this test card.
+    SLOW_CARD = "4000000000000010"
+
     def __init__(self) -> None:
         self.lock = threading.Lock()
         self.books = sqlite3.connect("bank.db", check_same_thread=False, autocommit=True)
@@ -71,17 +74,19 @@ class Bank:
     def token(self, card_number: str) -> str:
         return "tok_" + mac("token", card_number)[:24]
 
-    def pay(self, number: int, payment: Json) -> bool:
-        """Returns whether it has paid. An exception leaves that unknown."""
+    def pay(self, number: int, payment: Json) -> bool | None:
+        """Returns whether it has paid, or None if it has not decided. An exception leaves that unknown too."""
+        delay_ms = 30_000 if payment["card"] == self.token(self.SLOW_CARD) else 0
         with self.lock:
-            if now_ms() >= payment["valid_until_ms"]:
+            at_ms = now_ms() + delay_ms
+            if at_ms >= payment["valid_until_ms"]:
                 return False
-            row = (number, payment["card"], payment["amount_minor"], payment["currency"], payment["is_debit"], now_ms())
+            row = (number, payment["card"], payment["amount_minor"], payment["currency"], payment["is_debit"], at_ms)
             self.books.execute("INSERT INTO paid VALUES (?, ?, ?, ?, ?, ?)", row)
-            return True
+            return None if delay_ms else True
 
     def has_paid(self, number: int) -> bool:
-        return bool(self.select("SELECT 1 FROM paid WHERE number = ?", number))
+        return bool(self.select("SELECT 1 FROM paid WHERE number = ? AND at_ms <= ?", number, now_ms()))
 
     def owed(self, card: str) -> int:
         [(repaid,)] = self.select("SELECT total(amount_minor) FROM paid WHERE card = ? AND NOT is_debit", card)
@@ -92,6 +97,19 @@ class Bank:
 
 
 bank = Bank()
+
+if options.create:
+    # A bank that has paid already had an earlier table, whose payments this one lacks.
+    complete_since_ms = now_ms() if bank.statement(0, now_ms()) else 0
+    database.executescript(f"""
+        CREATE TABLE payments (id INTEGER PRIMARY KEY AUTOINCREMENT, reference UNIQUE, card, amount_minor, currency, is_debit,
+                               valid_until_ms, cluster, epoch, note, status);
+        CREATE TABLE restores (cluster, restore, epoch, fences_unnamed, PRIMARY KEY (cluster, restore));
+        CREATE TABLE complete AS SELECT {complete_since_ms} AS since_ms;
+        -- The bank must not get an earlier table's numbers again.
+        INSERT INTO sqlite_sequence VALUES ('payments', {complete_since_ms});
+    """)
+    raise SystemExit
 
 
 def select(query: str, *values: object) -> list[sqlite3.Row]:
@@ -135,7 +153,8 @@ def pay(payment: Json, origin: Json) -> Reply:
             :is_debit, :valid_until_ms, :cluster, :epoch, :note, 'PROCESSING') RETURNING id""", payment).fetchall()
     # Only the request that has stored the row calls the bank.
     for (number,) in stored:
-        end(number, bank.pay(number, payment))
+        if (is_paid := bank.pay(number, payment)) is not None:
+            end(number, is_paid)
     return inquire(payment["reference"])
 
 
@@ -161,7 +180,8 @@ def recover(asked: Json) -> Reply:
         """SELECT * FROM payments WHERE id > ? AND (cluster = ? OR cluster IS NULL AND ?) AND (valid_until_ms > ? OR epoch > ?)
         ORDER BY id LIMIT ?""",
         int(asked.get("after", 0)), cluster, asked["unnamed"], asked["since_ms"], asked["known_epoch"], limit)
-    page: Json = {"epoch": epoch, "complete_since_ms": 0, "payments": [listed(row) for row in rows]}
+    [(since_ms,)] = select("SELECT since_ms FROM complete")
+    page: Json = {"epoch": epoch, "complete_since_ms": since_ms, "payments": [listed(row) for row in rows]}
     return 200, page | ({"next": str(rows[-1]["id"])} if len(rows) == limit else {})
 
 
@@ -171,8 +191,12 @@ def daily_file(date: str) -> Reply:
     if now_ms() < (start_ms if options.files_at_once else end_ms + 10 * hour_ms):
         return 404, "the file is not ready\n"
     through_ms = min(end_ms, now_ms())
-    lines = [f"{select('SELECT reference FROM payments WHERE id = ?', number)[0][0]},{amount_minor},{currency}\n"
-             for number, amount_minor, currency in bank.statement(start_ms, end_ms - 1)]
+    lines = []
+    for number, amount_minor, currency in bank.statement(start_ms, min(end_ms - 1, through_ms)):
+        rows = select("SELECT reference FROM payments WHERE id = ?", number)
+        if not rows:
+            return 500, "the table lacks a payment of that day, so the file would be incomplete\n"
+        lines.append(f"{rows[0]['reference']},{amount_minor},{currency}\n")
     return 200, f"{''.join(lines)}end,{through_ms},{len(lines)}\n"
 
 

@@ -20,7 +20,7 @@ const RESTART: &str = "touch restart; while [ -e restart ]; do sleep 0.05; done"
 /// A replacement in the example, the first scenario that it fails, and a part of the diagnosis.
 type Mistake = (&'static str, &'static str, &'static str, &'static str);
 
-const MISTAKES: [Mistake; 14] = [
+const MISTAKES: [Mistake; 18] = [
     (
         "for (number,) in stored:",
         "for (number,) in select('SELECT id FROM payments WHERE reference = ? AND ?', payment['reference'], now_ms() < payment['valid_until_ms']) or stored:",
@@ -28,7 +28,7 @@ const MISTAKES: [Mistake; 14] = [
         "paid more than once",
     ),
     (
-        "if now_ms() >= payment[\"valid_until_ms\"]:",
+        "if at_ms >= payment[\"valid_until_ms\"]:",
         "if False:",
         "a late payment",
         "after its `valid_until_ms`",
@@ -42,7 +42,26 @@ const MISTAKES: [Mistake; 14] = [
     ("return epoch < highest_epoch(cluster)", "return False", "the fence", "would go on paying"),
     ("WHERE id > ? AND", "WHERE id > ? + 1 AND", "the list", "the list lacks"),
     ("WHERE at_ms >= ?", "WHERE NOT is_debit AND at_ms >= ?", "the daily file", "lacks from_rep_"),
-    ("connect(\"adapter.db\"", "connect(\":memory:\"", "a restart", "keep the table on disk"),
+    (
+        "bank = Bank()",
+        "bank = Bank(); options.create or database.executescript('DELETE FROM payments')",
+        "a restart",
+        "keep the table on disk",
+    ),
+    (
+        "\"status\": status_of(row)}",
+        "\"status\": \"PAID\"}",
+        "unfinished payments",
+        "as PAID, but it is DECLINED",
+    ),
+    (
+        "ORDER BY id",
+        "AND status != 'PROCESSING' ORDER BY id",
+        "unfinished payments",
+        "which was PROCESSING",
+    ),
+    ("cluster IS NULL AND ?", "0 AND ?", "unnamed payments", "the list lacks"),
+    ("WHERE fences_unnamed", "WHERE 0", "unnamed payments", "would go on paying"),
     (
         "payment | origin\n",
         "payment | origin\n    if now_ms() >= payment['valid_until_ms']: return 200, {'reference': payment['reference'], 'status': 'DECLINED'}\n",
@@ -97,6 +116,15 @@ struct Adapter<'a> {
 
 impl<'a> Adapter<'a> {
     fn start(cluster: &'a Cluster, source: &str, flags: &str) -> Self {
+        if !cluster.home.path().join("adapter.db").exists() {
+            assert!(
+                python(cluster)
+                    .args(["-c", source, "bank.secret", "--create"])
+                    .status()
+                    .unwrap()
+                    .success()
+            );
+        }
         let address = free();
         let arguments = ["-c", source, "bank.secret", address.rsplit(':').next().unwrap()];
         let arguments: Vec<_> =
@@ -105,9 +133,7 @@ impl<'a> Adapter<'a> {
     }
 
     fn spawn(cluster: &Cluster, arguments: &[String]) -> Child {
-        let mut python = Command::new(std::env::var("PAYCORE_TEST_PYTHON").unwrap());
-        python.args(arguments).current_dir(&cluster.home).stdout(Stdio::piped());
-        let mut process = python.stderr(Stdio::null()).spawn().unwrap();
+        let mut process = python(cluster).args(arguments).stdout(Stdio::piped()).spawn().unwrap();
         BufReader::new(process.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap();
         process
     }
@@ -119,8 +145,10 @@ impl<'a> Adapter<'a> {
 
     /// The exit code, and the scenarios that have not passed.
     fn check(&mut self) -> (i32, Vec<Value>) {
-        let words =
-            format!("sandbox adapter {} --secret bank.secret --disposable -o json", self.address);
+        let words = format!(
+            "sandbox adapter {} --secret bank.secret --disposable --unnamed fence -o json",
+            self.address
+        );
         let mut command = self.cluster.command(&words);
         command.args(["--restart", RESTART]).env("PATH", std::env::var_os("PATH").unwrap());
         let mut check = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -150,6 +178,12 @@ impl Drop for Adapter<'_> {
     }
 }
 
+fn python(cluster: &Cluster) -> Command {
+    let mut python = Command::new(std::env::var("PAYCORE_TEST_PYTHON").unwrap());
+    python.current_dir(&cluster.home).stderr(Stdio::null());
+    python
+}
+
 fn home() -> Cluster {
     Cluster::builder().secret("bank.secret").build()
 }
@@ -165,6 +199,14 @@ fn the_example_passes_and_a_file_that_is_not_due_is_not_called_passed() {
 
     // The next run also looks for the first one's payments.
     assert_eq!(Adapter::start(&home, EXAMPLE, AT_ONCE).check(), (0, Vec::new()));
+
+    std::fs::remove_file(home.home.path().join("adapter.db")).unwrap();
+    let started = python(&home)
+        .args(["-c", EXAMPLE, "bank.secret", "0"])
+        .stderr(Stdio::piped())
+        .output()
+        .unwrap();
+    assert!(String::from_utf8_lossy(&started.stderr).contains("adapter.db is missing"));
 }
 
 #[test]

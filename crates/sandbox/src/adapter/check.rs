@@ -78,12 +78,20 @@ pub(super) struct Payment {
     pub(super) valid_until_ms: u64,
     /// `-` for none.
     pub(super) note: String,
+    /// A token other than the test card's.
+    pub(super) card: Option<String>,
 }
 
 impl Payment {
     pub(super) fn payout() -> Self {
         let (id, valid_until_ms) = (new_id(), now_ms().saturating_add(WINDOW_MS));
-        Self { reference: format!("rep_{id}"), amount_minor: 1, valid_until_ms, note: id }
+        Self {
+            reference: format!("rep_{id}"),
+            amount_minor: 1,
+            valid_until_ms,
+            note: id,
+            card: None,
+        }
     }
 
     /// The debit that funds this payout. It has the same id.
@@ -151,18 +159,20 @@ pub(super) struct Recovery<'a> {
     pub(super) restore: String,
     pub(super) since_ms: u64,
     pub(super) limit: usize,
+    /// It also fences every cluster of release 0.5.0.
+    pub(super) unnamed: bool,
 }
 
 impl<'a> Recovery<'a> {
     /// A new restore of a backup that was taken at the cluster's epoch.
     pub(super) fn of(cluster: &'a Cluster) -> Self {
-        Self { cluster, restore: new_id(), since_ms: 0, limit: 500 }
+        Self { cluster, restore: new_id(), since_ms: 0, limit: 500, unnamed: false }
     }
 
     pub(super) fn request(&self, after: Option<&str>) -> Request<'static> {
-        let Self { cluster, restore, since_ms, limit } = self;
+        let Self { cluster, restore, since_ms, limit, unnamed } = self;
         let body = json!({
-            "cluster": cluster.name, "restore": restore, "known_epoch": cluster.epoch, "unnamed": false,
+            "cluster": cluster.name, "restore": restore, "known_epoch": cluster.epoch, "unnamed": unnamed,
             "since_ms": since_ms, "limit": limit,
         });
         Request::post("/recoveries", with(body, "after", after.map(Value::from)))
@@ -226,23 +236,24 @@ impl<'a> Check<'a> {
     pub(super) async fn begin(args: &'a Args, connection: Connection) -> Played<Self> {
         let (card, ended) = (String::new(), RefCell::default());
         let check = Self { args, connection, card, began_ms: now_ms(), ended };
-        let card = check.token().await?;
+        let card = check.token(&args.test_card).await?;
         Ok(Self { card, ..check })
     }
 
-    pub(super) async fn token(&self) -> Played<String> {
+    pub(super) async fn token(&self, number: &str) -> Played<String> {
         #[derive(Deserialize)]
         struct Token {
             card: String,
         }
-        let request = Request::post("/cards", json!({"number": self.args.test_card}));
+        let request = Request::post("/cards", json!({"number": number}));
         Ok(self.connection.ask(&request).await?.read::<Token>()?.card)
     }
 
     pub(super) fn request<'b>(&self, cluster: &'b Cluster, payment: &'b Payment) -> Request<'b> {
-        let Payment { reference, amount_minor, valid_until_ms, note } = payment;
+        let Payment { reference, amount_minor, valid_until_ms, note, card } = payment;
+        let card = card.as_ref().unwrap_or(&self.card);
         let body = json!({
-            "reference": reference, "card": self.card, "amount_minor": amount_minor,
+            "reference": reference, "card": card, "amount_minor": amount_minor,
             "currency": self.args.currency, "valid_until_ms": valid_until_ms,
         });
         let body = with(body, "is_debit", payment.is_debit().then_some(Value::Bool(true)));
@@ -252,6 +263,13 @@ impl<'a> Check<'a> {
     /// Sends a payment once.
     pub(super) async fn send(&self, cluster: &Cluster, payment: &Payment) -> Played<Status> {
         Status::of(&self.connection.ask(&self.request(cluster, payment)).await?, &payment.reference)
+    }
+
+    /// Sends a payment as release 0.5.0 does.
+    pub(super) async fn send_unnamed(&self, payment: &Payment) -> Played<Status> {
+        let unused = Cluster::new();
+        let request = Request { origin: None, ..self.request(&unused, payment) };
+        Status::of(&self.connection.ask(&request).await?, &payment.reference)
     }
 
     pub(super) async fn inquire(&self, payment: &Payment) -> Played<Status> {

@@ -32,7 +32,13 @@ pub(crate) struct Args {
     /// Number of a test card that the bank pays to and debits; never a real one
     #[arg(long, value_name = "NUMBER", default_value = "4111111111111111")]
     pub(super) test_card: String,
-    /// Currency of that card
+    /// Number of a test card whose payments stay PROCESSING for some seconds
+    #[arg(long, value_name = "NUMBER", default_value = "4000000000000010")]
+    pub(super) slow_card: String,
+    /// Whether to test the payments of release 0.5.0, which name no cluster; the adapter then refuses all such payments for good
+    #[arg(long, value_name = "CHOICE")]
+    pub(super) unnamed: Option<Unnamed>,
+    /// Currency of those cards
     #[arg(long, value_name = "CODE", default_value = "CNY")]
     pub(super) currency: String,
     /// Shell command that kills the adapter and starts it again, to test that its table is durable
@@ -52,6 +58,14 @@ pub(crate) struct Args {
     bank_key: Option<PathBuf>,
 }
 
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub(super) enum Unnamed {
+    /// Test that they are listed and fenced
+    Fence,
+    /// No cluster of release 0.5.0 has used the adapter, or will
+    Skip,
+}
+
 fn origin(text: &str) -> Result<String, &'static str> {
     let url = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
     let origin = is_origin(&url).then(|| url.trim_end_matches('/').to_owned());
@@ -66,7 +80,7 @@ fn zone(text: &str) -> Result<TimeZone, &'static str> {
 type Scenario = for<'a> fn(&'a Check<'a>) -> LocalBoxFuture<'a, Played>;
 
 /// The daily file comes last, because it must agree with all the others.
-const SCENARIOS: [(&str, Scenario); 10] = [
+const SCENARIOS: [(&str, Scenario); 12] = [
     ("a card's token", |check| payments::token(check).boxed_local()),
     ("a payout and a debit", |check| payments::both_directions(check).boxed_local()),
     ("a repeated reference", |check| payments::repeated(check).boxed_local()),
@@ -75,6 +89,8 @@ const SCENARIOS: [(&str, Scenario); 10] = [
     ("the list", |check| recovery::list(check).boxed_local()),
     ("the fence", |check| recovery::fence(check).boxed_local()),
     ("payments during a fence", |check| recovery::race(check).boxed_local()),
+    ("unfinished payments", |check| recovery::unfinished(check).boxed_local()),
+    ("unnamed payments", |check| recovery::unnamed(check).boxed_local()),
     ("a restart", |check| recovery::restart(check).boxed_local()),
     ("the daily file", |check| daily_file::compare(check).boxed_local()),
 ];

@@ -2,8 +2,8 @@
 //!
 //! The check plays a cluster, also one that is restored or forged. It shares no request with a real one, so that it tests the page.
 //!
-//! Invariant: it never fences a real cluster. Every payment and every recovery names a cluster of the check's own, and no recovery
-//! asks for unnamed payments.
+//! Invariant: it never fences a real cluster. Every payment and every recovery names a cluster of the check's own, except in the one
+//! scenario that `--unnamed fence` asks for.
 
 mod check;
 mod command;

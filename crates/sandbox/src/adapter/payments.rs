@@ -10,7 +10,7 @@ use super::connection::{Forgery, Request};
 const COPIES: usize = 8;
 
 pub(super) async fn token(check: &Check<'_>) -> Played {
-    let (first, again) = (&check.card, check.token().await?);
+    let (first, again) = (&check.card, check.token(&check.args.test_card).await?);
     let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
     require!(
         !first.contains(&check.args.test_card),

@@ -5,6 +5,7 @@ use std::process::Stdio;
 use futures::future::try_join_all;
 
 use super::check::{Check, Cluster, Finding, List, Payment, Played, Recovery, Status, require};
+use super::command::Unnamed;
 use crate::wait::until;
 
 /// The longest note that paycore sends.
@@ -153,6 +154,66 @@ pub(super) async fn race(check: &Check<'_>) -> Played {
             payment.reference
         );
     }
+    Ok(())
+}
+
+/// The list must not call a payment paid that is not, nor leave out one that may still be made.
+pub(super) async fn unfinished(check: &Check<'_>) -> Played {
+    let (cluster, late) = (Cluster::new(), Payment::payout().expired());
+    let card = check.token(&check.args.slow_card).await.ok();
+    let slow = Payment { card, ..Payment::payout() };
+    check.settle(&cluster, &late).await?;
+    let sent = check.send(&cluster, &slow).await?;
+    let list = check.recover(&Recovery::of(&cluster)).await?;
+    let statuses = [check.inquire(&late).await?, check.inquire(&slow).await?];
+    for (payment, status) in [&late, &slow].into_iter().zip(statuses) {
+        let listed = list.find(payment).map_or(Status::Processing, |it| it.status);
+        require!(
+            listed == Status::Processing || listed == status,
+            "the list has {} as {}, but it is {}, so a restored cluster would book it wrongly",
+            payment.reference,
+            listed.name(),
+            status.name()
+        );
+    }
+    require!(
+        sent != Status::Processing || list.find(&slow).is_some(),
+        "the list lacks {}, which was PROCESSING, so a restored cluster would pay it again; list a payment whatever its status",
+        slow.reference
+    );
+    if statuses.last() == Some(&Status::Processing) {
+        return Ok(());
+    }
+    let why =
+        "no payment stayed PROCESSING; name a card that the bank pays slowly with --slow-card";
+    Err(Finding::Untried(why.to_owned()))
+}
+
+pub(super) async fn unnamed(check: &Check<'_>) -> Played {
+    match check.args.unnamed {
+        Some(Unnamed::Fence) => {}
+        Some(Unnamed::Skip) => return Ok(()),
+        None => {
+            let why = "pass --unnamed fence, after which this instance refuses clusters of release 0.5.0, or --unnamed skip if you never had one";
+            return Err(Finding::Untried(why.to_owned()));
+        }
+    }
+    let (cluster, payment) = (Cluster::new(), Payment::payout());
+    let is_fenced_already = check.send_unnamed(&payment).await? == Status::Fenced;
+    let list = check.recover(&Recovery { unnamed: true, ..Recovery::of(&cluster) }).await?;
+    // After an earlier run, only that run's payment can be looked for.
+    let is_listed =
+        if is_fenced_already { !list.payments.is_empty() } else { list.find(&payment).is_some() };
+    require!(
+        is_listed,
+        "the list lacks the payments without Paycore-Origin, so a restored cluster of release 0.5.0 would pay them again; list them if `unnamed` is true"
+    );
+    let status = check.send_unnamed(&Payment::payout()).await?;
+    require!(
+        status == Status::Fenced,
+        "a payment without Paycore-Origin got {} after a recovery with `unnamed`, so an old cluster of release 0.5.0 would go on paying",
+        status.name()
+    );
     Ok(())
 }
 
