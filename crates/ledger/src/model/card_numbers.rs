@@ -64,7 +64,9 @@ const NOTES: [&str; 9] =
 #[inline]
 pub(super) fn mask_memo(memo: &mut String) {
     if has_enough_digits(memo) {
-        mask(memo, |before, number| is_called_a_card(before, number) || !is_called_an_id(before));
+        mask(memo, |before, number| {
+            is_called_a_card(before, number) || (passes_luhn(number) && !is_called_an_id(before))
+        });
     }
 }
 
@@ -165,13 +167,23 @@ fn card_at<'a>(before: &str, rest: &'a str) -> Option<&'a [u8]> {
     })
 }
 
+fn digits(number: &[u8]) -> impl DoubleEndedIterator<Item = u32> {
+    number.iter().filter_map(|it| char::from(*it).to_digit(10))
+}
+
+/// Some UnionPay cards fail Luhn's check.
 fn is_card(number: &[u8]) -> bool {
-    let digits = || number.iter().filter_map(|it| char::from(*it).to_digit(10));
-    let prefix = digits().take(4).fold(0_u32, |sum, it| sum.saturating_mul(10).saturating_add(it));
+    let prefix =
+        digits(number).take(4).fold(0_u32, |sum, it| sum.saturating_mul(10).saturating_add(it));
+    PREFIXES.iter().any(|range| range.contains(&prefix))
+        && (number.starts_with(b"62") || passes_luhn(number))
+}
+
+fn passes_luhn(number: &[u8]) -> bool {
     let weighted =
-        digits().rev().zip([1, 2].into_iter().cycle()).map(|(it, by)| it.saturating_mul(by));
-    let luhn: u32 = weighted.map(|it| if it > 9 { it.saturating_sub(9) } else { it }).sum();
-    luhn.is_multiple_of(10) && PREFIXES.iter().any(|range| range.contains(&prefix))
+        digits(number).rev().zip([1, 2].into_iter().cycle()).map(|(it, by)| it.saturating_mul(by));
+    let sum: u32 = weighted.map(|it| if it > 9 { it.saturating_sub(9) } else { it }).sum();
+    sum.is_multiple_of(10)
 }
 
 #[cfg(test)]
@@ -189,6 +201,7 @@ mod tests {
             ("to 4111 1111 1111 1111 12/27", "to **** **** **** 1111 12/27"),
             ("Card no. 5555-5555-5555-4444", "Card no. ****-****-****-4444"),
             ("卡号：6200000000000005。", "卡号：************0005。"),
+            ("卡号 6200000000000006", "卡号 ************0006"),
             ("3782 822463 10005", "**** ****** *0005"),
             ("4111111111111111", "************1111"),
             ("refund to 5555-5555-5555-4444", "refund to ****-****-****-4444"),
@@ -200,6 +213,7 @@ mod tests {
             "Invoice no. 4111111111111111",
             "订单号：4111111111111111",
             "SO4111111111111111",
+            "6200000000000006",
             "voucher 4111-1111-1111-1111",
             "card 4111111111111112",
             "card 9111111111111110",
