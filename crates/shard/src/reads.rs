@@ -130,6 +130,7 @@ async fn read(
         level,
         restore,
         is_behind: replica.group().is_behind(),
+        was_current: replica.group().has_fallen_behind(),
         answer,
         annotations: annotations.encode(),
     })
