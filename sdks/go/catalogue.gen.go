@@ -954,6 +954,7 @@ var batchedMethods = map[string]bool{
 	"/paycore.v1.Charges/CreateCharge":       true,
 	"/paycore.v1.Charges/PayCharge":          true,
 	"/paycore.v1.Charges/RefundCharge":       true,
+	"/paycore.v1.Charges/SettleCharge":       true,
 	"/paycore.v1.Customers/Pay":              true,
 	"/paycore.v1.Repayments/CreateRepayment": true,
 	"/paycore.v1.Repayments/CreateTopUp":     true,

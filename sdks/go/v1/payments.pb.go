@@ -1485,7 +1485,7 @@ func (*Request_Call) isRequest_Command() {}
 type BatchedCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The method's path, such as `/paycore.v1.Charges/CreateCharge`. The method is `CreateRepayment`, `CreateTopUp`,
-	// `CreateCharge`, `PayCharge`, `CollectCharge`, `RefundCharge` or `Pay`.
+	// `CreateCharge`, `PayCharge`, `CollectCharge`, `RefundCharge`, `SettleCharge` or `Pay`.
 	Method string `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
 	// The method's encoded request.
 	Request       []byte `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`

@@ -37,6 +37,7 @@ impl Api {
             CreateChargeRequest => create_charge,
             PayChargeRequest => pay_named_charge,
             RefundChargeRequest => refund_charge,
+            SettleChargeRequest => settle_named_charge,
             PayRequest => pay,
             CreateRepaymentRequest => create_repayment,
             CreateTopUpRequest => top_up,

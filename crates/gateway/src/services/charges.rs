@@ -45,6 +45,15 @@ impl Api {
         self.link_spender(grant, &pay, &caller).await?;
         Ok(naming(&asked.name, self.writer.write(Ok(pay), caller).await?))
     }
+
+    pub(crate) async fn settle_named_charge(
+        &self,
+        grant: &Grant,
+        asked: &v1::SettleChargeRequest,
+        caller: Caller,
+    ) -> Written {
+        Ok(naming(&asked.name, self.write_authorized(grant, asked, caller).await?))
+    }
 }
 
 /// Names the charge in an outcome, so that HTTP returns it too.
@@ -116,8 +125,8 @@ impl Charges for Api {
         &self,
         call: Request<v1::SettleChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let name = call.get_ref().name.clone();
-        Ok(Response::new(naming(&name, self.write_one(call).await?)))
+        let (grant, caller) = self.authorize_write(&call)?;
+        respond(self.settle_named_charge(&grant, call.get_ref(), caller).await)
     }
 
     async fn submit_payroll(

@@ -29,7 +29,8 @@ use wire::status::{DecodedStatus, GatewayLimit, exceeded};
 use super::amounts::AmountError;
 use super::batch_items::{
     CollectCharge, CreateCharge, CreateEnvelope, CreateRepayment, CreateTransaction, Pay,
-    PayCharge, PostTransaction, RefundCharge, ReverseTransaction, TopUp, VoidTransaction,
+    PayCharge, PostTransaction, RefundCharge, ReverseTransaction, SettleCharge, TopUp,
+    VoidTransaction,
 };
 use super::batch_reads::{Read, ReadResult};
 use super::extract::{BODY_BYTES_MAX, Call, grant_of, json_body};
@@ -150,6 +151,9 @@ pub(super) struct Item {
     /// The body of `POST /v1/charges/{id}:refund`.
     #[serde(default)]
     refund_charge: Option<RefundCharge>,
+    /// The body of `POST /v1/charges/{id}:settle`.
+    #[serde(default)]
+    settle_charge: Option<SettleCharge>,
     /// The body of `POST /v1/accounts/{id}:pay`.
     #[serde(default)]
     pay: Option<Pay>,
@@ -168,6 +172,7 @@ impl Item {
             || self.pay_charge.is_some()
             || self.collect_charge.is_some()
             || self.refund_charge.is_some()
+            || self.settle_charge.is_some()
             || self.pay.is_some()
     }
 
@@ -240,7 +245,7 @@ impl Item {
         find! { freeze_account unfreeze_account close_account reverse_transfer post_hold void_hold }
         find! { claim_envelope accept_offer return_offer }
         find! { post_transaction void_transaction reverse_transaction }
-        find! { create_top_up pay_charge refund_charge pay }
+        find! { create_top_up pay_charge refund_charge settle_charge pay }
         match (found.pop(), found.is_empty()) {
             (Some((method, command)), true) => (method, Ok(v1::Request { command: Some(command) })),
             (_, _) => ("", Ok(v1::Request { command: None })),

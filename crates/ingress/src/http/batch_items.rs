@@ -61,6 +61,7 @@ items! {
     PayCharge(PayChargeRequest, name) => |it| batched(&it),
     CollectCharge(CollectChargeRequest) => |it| batched(&it),
     RefundCharge(RefundChargeRequest, name) => |it| batched(&it),
+    SettleCharge(SettleChargeRequest, name) => |it| batched(&it),
     Pay(PayRequest, payer_account) => |it| batched(&it),
 }
 

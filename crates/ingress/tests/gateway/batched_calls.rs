@@ -243,6 +243,22 @@ async fn a_single_call_that_is_repeated_in_a_batch_pays_once() {
 }
 
 #[tokio::test]
+async fn a_charge_that_is_settled_in_a_batch_is_settled_once() {
+    let (cluster, [lin, shop]) = start(Options::default()).await;
+    let mut http = Http::connect(&cluster.http).await;
+    let name = posted(&in_frame(&cluster, vec![item(&new_charge("a", &shop))]).await[0]).resource;
+    let body = json!({ "payer_account": lin, "amount": { "amount": 100, "currency": "CNY" } });
+    assert!(http.post(&format!("/v1/{name}:pay"), "b", &body).await.status < 300);
+
+    let settle = json!([{ "idempotency_key": "c", "name": name, "settle_charge": {} }]);
+    let settled = in_http_batch(&mut http, settle).await;
+    assert_eq!(settled[0]["posted"]["resource"], json!(name), "{settled:?}");
+    let request = v1::SettleChargeRequest { idempotency_key: "c".into(), name: name.clone() };
+    let replay = posted(&in_frame(&cluster, vec![item(&request)]).await[0]);
+    assert_eq!((replay.resource, replay.replayed), (name, true));
+}
+
+#[tokio::test]
 async fn each_call_has_its_own_outcome() {
     let (_may_judge, may_judge) = watch::channel(true);
     let risk: Arc<dyn RiskEngine> = Arc::new(Engine { may_judge });

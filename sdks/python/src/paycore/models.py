@@ -7699,6 +7699,8 @@ class Request(TypedDict):
     """The body of `POST /v1/transactions/{id}:reverse`. The name may also be a transfer's."""
     reverse_transfer: NotRequired[ReverseTransfer | None]
     """The body of `POST /v1/transfers/{id}:reverse`."""
+    settle_charge: NotRequired[SettleCharge | None]
+    """The body of `POST /v1/charges/{id}:settle`."""
     signed: NotRequired[SignedItem | None]
     """A signed call, in place of all other fields."""
     transfer: NotRequired[Transfer | None]

@@ -5072,6 +5072,8 @@ export interface Schemas {
     reverse_transaction?: Schemas["ReverseTransaction"] | null;
     /** The body of `POST /v1/transfers/{id}:reverse`. */
     reverse_transfer?: Schemas["ReverseTransfer"] | null;
+    /** The body of `POST /v1/charges/{id}:settle`. */
+    settle_charge?: Schemas["SettleCharge"] | null;
     /** A signed call, in place of all other fields. */
     signed?: Schemas["SignedItem"] | null;
     /** The body of `POST /v1/transfers`. */
