@@ -431,6 +431,8 @@ mod tests {
         assert_eq!(plan("checkout --duration 1s --find-peak --slo p99<1s"), Ok((0, 500)));
         for (flags, word) in [
             ("wallet --trickle 1", "--trickle"),
+            ("offer --api session", "offer needs --api unary"),
+            ("checkout --api session --trace", "--trace"),
             ("transfer-single --api http --trickle 1", "--trickle"),
             ("transfer-single --duration 2s --warm-up 2s", "--warm-up"),
             ("transfer-single --slo trickle_p99<1s", "needs --trickle"),

@@ -76,7 +76,11 @@ impl Connections {
         let intents = self.load.lock().intents;
         let lane = Lane::to(&self.gate);
         if let Some(flow) = self.plan.flow {
-            return Ok(self.callers(traffic, Customer::at(&lane, (flow, intents))?));
+            let mut customer = Customer::at(&lane, (flow, intents))?;
+            if self.plan.api == Api::Session {
+                customer = customer.in_session(&self.gate)?;
+            }
+            return Ok(self.callers(traffic, customer));
         }
         if intents.is_marketplace {
             return Ok(self.callers(traffic, Buyer::at(&lane, intents)?));

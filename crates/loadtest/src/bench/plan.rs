@@ -392,8 +392,15 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
         Workload::Wallet => None,
         _ => return Ok(None),
     };
-    if args.door.is_some_and(|api| api != Api::Unary) {
-        return Err(exit::Failure::usage("checkout, offer, repayment and wallet need --api unary"));
+    let is_batched = matches!(flow, Some(Flow::Checkout | Flow::Repayment));
+    let is_session = is_batched && args.door == Some(Api::Session);
+    if !is_session && args.door.is_some_and(|api| api != Api::Unary) {
+        let apis = if is_batched { "unary or session" } else { "unary" };
+        return Err(exit::Failure::usage(format!("{} needs --api {apis}", args.workload.name())));
+    }
+    if is_session && args.trace {
+        let why = format!("--trace: {} does not trace its frames; omit it", args.workload.name());
+        return Err(exit::Failure::usage(why));
     }
     if flow.is_none() && args.cluster.is_some() {
         return Err(exit::Failure::usage("wallet cannot use --cluster; use --spawn"));

@@ -293,9 +293,11 @@ fn shops_are_loaded_on_an_existing_cluster_with_its_own_fees_and_bank() {
     for (name, load, claim) in [
         ("checkout", "--count 40", "each charge's refunds match"),
         ("repayment", "--count 40", "every request reached a final state"),
+        ("checkout", "--count 40 --api session --inflight 4", "each charge's refunds match"),
+        ("repayment", "--count 40 --api session", "every request reached a final state"),
         ("transfer-single", "--rate 10 --duration 1s --trickle 10", "every checkout and repayment"),
     ] {
-        let out = home.path().join(name);
+        let out = home.path().join(format!("{name}{}", load.replace(' ', "")));
         let line =
             format!("bench {name} {load} --accounts 10 --connections 4 --alone -o json --cluster");
         let rest = [cluster.endpoint.as_str(), "--out", out.to_str().unwrap()];

@@ -3,11 +3,15 @@
 use std::rc::Rc;
 
 use prost::Message;
+use wire::Unary;
 use wire::proto::v1;
+use wire::session::batched;
 
 use super::again::{Made, Maker};
+use super::gathering::Gathering;
 use super::{Flow, REFUNDED, card_name};
 use crate::bench::answers::AttemptResult;
+use crate::bench::gate::GatewayAddress;
 use crate::bench::grpc::{MethodHead, encoded};
 use crate::bench::intents::Intents;
 use crate::bench::lane::Lane;
@@ -22,6 +26,8 @@ const RETURNS: u64 = 10;
 pub(in crate::bench) struct Customer {
     lane: Rc<Lane>,
     methods: Rc<Methods>,
+    /// Carries the calls instead of the lane, if set.
+    session: Option<Gathering>,
     flow: Flow,
     intents: Intents,
 }
@@ -53,7 +59,12 @@ impl Customer {
             give_back: lane.method("/paycore.v1.Offers/ReturnOffer")?,
             repay: lane.method("/paycore.v1.Repayments/CreateRepayment")?,
         };
-        Ok(Self { lane: Rc::clone(lane), methods: Rc::new(methods), flow, intents })
+        Ok(Self { lane: Rc::clone(lane), methods: Rc::new(methods), session: None, flow, intents })
+    }
+
+    /// Sends the calls of this customer and its clones through one session.
+    pub(in crate::bench) fn in_session(self, gate: &GatewayAddress) -> anyhow::Result<Self> {
+        Ok(Self { session: Some(Gathering::to(gate)?), ..self })
     }
 
     async fn check_out(&self, transfer: &Transfer) -> Result<Made, AttemptResult> {
@@ -140,8 +151,12 @@ impl Customer {
     async fn ask(
         &self,
         method: &MethodHead,
-        message: &impl Message,
+        message: &impl Unary,
     ) -> Result<v1::Posted, AttemptResult> {
+        if let Some(session) = &self.session {
+            // Boxed, so that single calls do not carry its state.
+            return Box::pin(session.call(batched(message))).await;
+        }
         match self.lane.call(method, encoded(message)).await {
             Ok(answer) => v1::Posted::decode(answer).map_err(|_| AttemptResult::nonsense()),
             Err(why) => Err(AttemptResult::no_answer(&why)),

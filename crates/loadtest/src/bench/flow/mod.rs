@@ -11,6 +11,7 @@
 
 mod again;
 mod customer;
+mod gathering;
 mod judge;
 mod refunds;
 mod setup;
