@@ -14,7 +14,7 @@ async function named(alias, display_name, opening) {
 
 test('Customer: support goes from a phone number to the arrears in two steps', async () => {
   const [me, friend, shop] = [await named('acc_min', 'Chen Min', 50_000), await named('acc_pal', MARKUP, 50_000), await named('acc_dawn', 'Dawn Electronics')];
-  await api(`${me}/handle:set`, { handle: '2025550170' });
+  await api(`${me}/handle:set`, { handle: '+12025550170' });
   await api(`${friend}/handle:set`, { handle: 'old.pal' });
   await shell(`printf '%s\\n' loan_id,account,principal,periods,model,start_date,paid_periods M-1,acc_min,8000,12,listed,2026-07-01,2 > arrears.csv
     paycore credit import arrears.csv --currency CNY --due-after-days 8`);
@@ -33,7 +33,7 @@ test('Customer: support goes from a phone number to the arrears in two steps', a
     const addresses = [];
     page.on('request', (request) => addresses.push(request.url()));
 
-    await search.fill('202-555-0170');
+    await search.fill('+1 202-555-0170');
     await search.press('Enter');
     await user.sees(yuan(past_due.amount), user.panel('Account'));
     await user.audit('customer-found');

@@ -6,7 +6,7 @@ import { api, balanceOf, customer, merchant } from '../support/secure.js';
 test('Wallet handles: pay everything to a phone number, then close the wallet and lose the answer', async () => {
   const [me, friend] = [await customer('Lin'), await merchant('Jun')];
   await api(`${me}/handle:set`, { handle: 'lin' });
-  await api(`${friend}/handle:set`, { handle: '2025550142' });
+  await api(`${friend}/handle:set`, { handle: '+12025550142' });
   await onPhone(await signedIn(me, '/me'), { refusals: [/\/v1\//] }, async (phone) => {
     const find = (text) => phone.fill({ 'Phone number': text }).then(() => phone.tap('Continue'));
     await phone.sees('Others can pay you at lin');
@@ -16,7 +16,7 @@ test('Wallet handles: pay everything to a phone number, then close the wallet an
       await phone.sees(error);
     }
     await phone.audit('handle-not-found');
-    await find('(202) 555-0142');
+    await find('+1 (202) 555-0142');
     await phone.sees('Jun');
     await phone.fill({ Amount: '10000' });
     await phone.tap('Continue');

@@ -26,7 +26,7 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
   KEY_TOO_OLD: ['This payment may have been made already. Check your card’s statement before you pay again.', '这笔付款可能已经完成，再次付款前请先核对银行卡账单。'],
   ACCOUNT_NOT_FOUND: NO_PAYEE,
   ALIAS_NOT_FOUND: NO_PAYEE,
-  HANDLE_NOT_FOUND: ['Nobody has this phone number or handle. Check it with the payee.', '未找到该手机号或用户名，请与收款方核对。'],
+  HANDLE_NOT_FOUND: ['Nobody has this phone number or handle. Check it with the payee. A number starts with its country code, such as +86.', '未找到该手机号或用户名，请与收款方核对。手机号须带国家代码，如 +86。'],
   TOO_MANY_LOOKUPS: ['You have searched too often today. Use the payee’s code or account id, or try tomorrow.', '今日查找次数已达上限，请扫码、输入账号或明天再试。'],
   ACCOUNT_FROZEN: ['The wallet or the payee is frozen.', '钱包或收款方已被冻结。'],
   ACCOUNT_IN_USE: ['The wallet cannot be closed yet: {blockers}.', '暂时无法注销：{blockers}。'],

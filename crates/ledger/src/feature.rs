@@ -406,6 +406,8 @@ features! {
         KeptHolds,
         /// An offer can be sent to an account that can never take it, and an envelope's share for such an account waits for the operator.
         DeliverableGifts,
+        /// A card repayment that was requested in time leaves a default and its penalties, if its bank confirms it after more than a day.
+        LateConfirmations,
         /// An envelope, an offer or the payment of a charge skips an ordinary account's password and limits.
         CustomerSpending,
         /// It is not recorded when a period was closed, or when an initial table was published.

@@ -46,6 +46,12 @@ impl Handle {
         &self.0
     }
 
+    /// Whether it is a number that does not say which country it is in.
+    #[must_use]
+    pub fn lacks_country_code(&self) -> bool {
+        self.0.starts_with(|it: char| it.is_ascii_digit())
+    }
+
     /// The id of its entry.
     #[must_use]
     pub fn entry(&self, tenant: TenantId) -> OrderId {

@@ -14,7 +14,7 @@ use futures::future::try_join_all;
 use ledger::{AccountId, Key, Operation, Rejection, ScopedKey, TransactionLeg};
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::{Intent, LegSet, NewOrder};
+use wire::convert::{Intent, NewOrder};
 
 use super::call::Sender;
 use super::error::Written;
@@ -52,24 +52,19 @@ impl Writer {
 }
 
 impl Reads {
-    /// The listed legs of a transaction that `key` has made under another of their payers, in their order.
-    pub(super) async fn order_under_other_payer(
+    /// The legs of each transaction that `key` has made under another payer of the `listed` ones.
+    pub(super) async fn made_under_other_payers(
         &self,
         key: ScopedKey,
         listed: &[TransactionLeg],
-        derived: usize,
         deadline: Instant,
-    ) -> Result<Option<Vec<TransactionLeg>>, Status> {
+    ) -> Result<Vec<Vec<TransactionLeg>>, Status> {
         let payers: BTreeSet<AccountId> = listed.iter().map(|leg| leg.debit).collect();
         let reader = self.transfers(key.tenant, deadline);
         let others = payers.into_iter().map(AccountId::to_u128).filter(|it| *it != key.subject);
         let asks: Vec<_> =
             others.map(|subject| reader.made_legs(ScopedKey { subject, ..key })).collect();
-        let (made, set) = (try_join_all(asks).await?, LegSet::of(listed));
-        Ok(made.into_iter().flatten().find_map(|mut legs| {
-            legs.truncate(legs.len().saturating_sub(derived));
-            (LegSet::of(&legs) == set).then_some(legs)
-        }))
+        Ok(try_join_all(asks).await?.into_iter().flatten().collect())
     }
 
     /// The sender's own spare of a key, if it is in use. An action that now counts as a payment may have taken it.

@@ -326,7 +326,7 @@ impl Ledger {
             let payout = Payout { receiver, amount };
             self.record_paying_order(transfer, order);
             let kept = self.keep_unclaimed(transfer, leg, order.slot(), currency, payout, why);
-            self.schedule_return(kept, order);
+            self.schedule_return(kept, order, why);
         }
     }
 

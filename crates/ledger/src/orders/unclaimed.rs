@@ -4,8 +4,9 @@
 //! at its balance limit, the credit is retried daily. If it can never succeed, the operator may
 //! release the money to another account. That ends the order, so the money is paid once.
 //!
-//! An envelope's share that can never be credited waits a day for that, and then goes back to the sender. Its body also has the
-//! envelope, which may be only on disk by then. So the order sends it a message, for which the ledger fetches it.
+//! An envelope's share that can never be credited waits a day for that. Its body also names the order that acts then. For a closed
+//! account that is this order itself, which pays the share as a refund, so that it reaches a wallet's closure. Any other share goes
+//! back to the sender. Its envelope may be only on disk by then, so the order sends it a message, for which the ledger fetches it.
 //!
 //! A refund to a closed wallet waits here only until the wallet's closure has taken it: see `accounts/closing.rs`.
 
@@ -72,13 +73,13 @@ impl Ledger {
     }
 
     /// Gives the money in `kept` a deadline, if it is a share of `from` that can never be credited.
-    pub(crate) fn schedule_return(&mut self, kept: OrderId, from: OrderId) {
+    pub(crate) fn schedule_return(&mut self, kept: OrderId, from: OrderId, why: Rejection) {
         if from.kind() == Some(AccountKind::Envelope)
             && self.has(Feature::DeliverableGifts)
             && let Some(order) = self.orders.get(&kept).filter(|it| it.due.is_none()).cloned()
         {
             let mut body = order.body.to_vec();
-            codec::put_hot(&from, &mut body);
+            codec::put_hot(if why == Rejection::AccountClosed { &kept } else { &from }, &mut body);
             let due = Some(self.now.plus_ms(RETRY_MS));
             self.orders.put(Order { due, body: body.into(), ..order });
         }
@@ -110,12 +111,12 @@ pub fn receiver(order: &Order) -> Option<AccountId> {
 /// When its receiver is next offered the money. `None` if that account can never take it.
 #[must_use]
 pub fn retry_time(order: &Order) -> Option<Time> {
-    order.due.filter(|_| envelope(order).is_none())
+    order.due.filter(|_| heir(order).is_none())
 }
 
-/// The envelope to whose sender the money goes back at its deadline.
-fn envelope(order: &Order) -> Option<OrderId> {
-    codec::get_hot::<(AccountId, OrderId)>(&order.body).ok().map(|(_, envelope)| envelope)
+/// The order that passes a share on at its deadline.
+fn heir(order: &Order) -> Option<OrderId> {
+    codec::get_hot::<(AccountId, OrderId)>(&order.body).ok().map(|(_, heir)| heir)
 }
 
 pub(crate) struct Unclaimed;
@@ -176,12 +177,16 @@ fn retry_at(why: Rejection, now: Time) -> Option<Time> {
 }
 
 fn retry(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
-    if let Some(envelope) = envelope(order) {
+    if let Some(envelope) = heir(order).filter(|it| *it != order.id) {
         let ask = Effect::Send(envelope, Vec::new());
         return Ok(Step::wait(present.now.plus_ms(RETRY_MS)).with(ask));
     }
     let receiver = receiver(order).ok_or(Rejection::AccountNotFound)?;
-    let all = Movement::pay([Payout { receiver, amount: Amount::from_minor(order.balance)? }]);
+    let all = [Payout { receiver, amount: Amount::from_minor(order.balance)? }];
+    if heir(order).is_some() {
+        return Ok(Step::END.post(Movement::refund(all)));
+    }
+    let all = Movement::pay(all);
     Ok(match present.ledger.check_credits(order, &all) {
         Ok(()) => Step::END.post(all),
         Err(why) => Step::wait(retry_at(why, present.now)),

@@ -981,7 +981,7 @@ generate::rejections! {
         HandleBusy,
         #[code("HANDLE_NOT_FOUND", 635, NOT_FOUND)]
         #[error("no wallet has this phone number or handle")]
-        #[action("Send it as the tenant has registered it, with the same country code or none.")]
+        #[action("Check it with the payee. A phone number starts with its country code, such as +86.")]
         HandleNotFound,
         #[code("TOO_MANY_LOOKUPS", 636, PRECONDITION)]
         #[error("the wallet has looked up 20 phone numbers or handles today")]

@@ -434,6 +434,9 @@ impl Summary {
     /// The command's result. A failed verdict takes precedence over a missed objective.
     pub(super) fn conclude(&self) -> Result<(), Failure> {
         crate::verify::conclude(&self.verdict)?;
+        if self.slo_missed.is_empty() && self.posted == 0 {
+            return Err(Failure::slo_missed("nothing was posted".to_owned()));
+        }
         if self.slo_missed.is_empty() {
             return Ok(());
         }

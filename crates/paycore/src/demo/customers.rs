@@ -24,7 +24,7 @@ const CUSTOMERS: [(&str, &str); 3] =
     [("acc_lan", "小兰 Lan"), ("acc_jun", "小俊 Jun"), ("acc_zhou", "老周 Zhou")];
 
 /// Their handles. The phone number is from a range that is reserved for fiction.
-const HANDLES: [&str; 3] = ["@lan", "@jun", "202-555-0142"];
+const HANDLES: [&str; 3] = ["@lan", "@jun", "+1 202-555-0142"];
 
 /// A customer's opening balance, in fen.
 const OPENING: u64 = 1_200_000;

@@ -119,7 +119,7 @@ fn an_offer_to_a_closed_account_takes_no_money() {
 }
 
 #[test]
-fn a_share_for_a_closed_account_goes_back_after_a_day_unless_that_is_frozen() {
+fn a_share_for_a_closed_wallet_goes_to_its_closure_after_a_day() {
     const DAY_MS: u64 = 24 * 3_600_000;
 
     for layout in [Layout::SameShard, Layout::CrossShard] {
@@ -127,17 +127,25 @@ fn a_share_for_a_closed_account_goes_back_after_a_day_unless_that_is_frozen() {
         let Step::Ask(tenant, claim) = op::claim_envelope(&mut scene) else { panic!("a request") };
         close_payee(&mut scene);
         scene.ask(tenant, claim).unwrap();
-        let (account, authority) = (scene.payee.account, Authority::Judicial);
-        scene
-            .ask(tenant, Command::Freeze { account, scope: FreezeScope::Debit, authority })
-            .unwrap();
-        scene.pass(DAY_MS);
-        assert_eq!(scene.total(AccountKind::Unclaimed), UNITS.into());
-
-        scene.ask(tenant, Command::Unfreeze { account, authority }).unwrap();
         scene.restart();
         scene.pass(DAY_MS);
-        assert_eq!(scene.total(AccountKind::Unclaimed), 0);
-        assert_eq!(scene.balance(scene.payer), scene.total(AccountKind::Wallet));
+        // A closure keeps its money in the same control account, but is not listed.
+        let listed = scene.groups.iter().flat_map(|it| it.ledger.unclaimed(OrderId::from_u128(0)));
+        assert_eq!((listed.count(), scene.total(AccountKind::Unclaimed)), (0, UNITS.into()));
+    }
+}
+
+#[test]
+fn a_share_for_a_missing_account_goes_back_after_a_day() {
+    for layout in [Layout::SameShard, Layout::CrossShard] {
+        let mut scene = Scene::new(LEVEL_MAX, layout, 1);
+        let before = scene.balance(scene.payer);
+        scene.payee.account = AccountId::in_slot(0x77 << 64, scene.payee.account.slot());
+        let Step::Ask(tenant, claim) = op::claim_envelope(&mut scene) else { panic!("a request") };
+        scene.ask(tenant, claim).unwrap();
+        scene.restart();
+        assert_eq!(scene.total(AccountKind::Unclaimed), UNITS.into());
+        scene.pass(24 * 3_600_000);
+        assert_eq!((scene.total(AccountKind::Unclaimed), scene.balance(scene.payer)), (0, before));
     }
 }

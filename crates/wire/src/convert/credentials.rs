@@ -137,6 +137,13 @@ impl AccessChange {
             Some("") => None,
             Some(text) => Some(handle(text)?),
         };
+        // Otherwise the two forms of one number could lead to two wallets.
+        if new.as_ref().is_some_and(Handle::lacks_country_code) {
+            return Err(Refusal::field(
+                "handle",
+                "has no country code; start it with one, such as +86",
+            ));
+        }
         Ok(Self { account, action: AccessAction::SetHandle(new), key, tenant })
     }
 

@@ -11,7 +11,7 @@
 use std::pin::pin;
 
 use futures::future::{Either, select};
-use ledger::{ScopedKey, TransactionLeg};
+use ledger::{Rejection, ScopedKey, TransactionLeg};
 use tonic::Status;
 use wire::convert::{self, Intent, LegSet};
 
@@ -81,7 +81,7 @@ impl Resolver<'_> {
         listed: &[TransactionLeg],
         derived: usize,
     ) -> Result<Vec<TransactionLeg>, WriteError> {
-        let reading = pin!(self.reads.order_under_other_payer(key, listed, derived, self.deadline));
+        let reading = pin!(self.made_order(key, listed, derived));
         match select(reading, pin!(self.recorded_order(key, listed))).await {
             Either::Left((found, recording)) => match found? {
                 Some(legs) => Ok(legs),
@@ -89,6 +89,28 @@ impl Resolver<'_> {
             },
             Either::Right((recorded, reading)) => reading.await?.map_or(recorded, Ok),
         }
+    }
+
+    /// The order in which `key` has paid these legs under another of their payers. If it has paid other legs there, it is in use.
+    async fn made_order(
+        &self,
+        key: ScopedKey,
+        listed: &[TransactionLeg],
+        derived: usize,
+    ) -> Result<Option<Vec<TransactionLeg>>, WriteError> {
+        let made = self.reads.made_under_other_payers(key, listed, self.deadline).await?;
+        let (is_used, set) = (!made.is_empty(), LegSet::of(listed));
+        for mut legs in made {
+            legs.truncate(legs.len().saturating_sub(derived));
+            if LegSet::of(&legs) == set {
+                return Ok(Some(legs));
+            }
+        }
+        // A key keeps the outcome that it has (A4).
+        if is_used && !self.reads.is_known(&self.payment_key(key).await?, self.deadline).await? {
+            return Err(Rejection::KeyReused.into());
+        }
+        Ok(None)
     }
 
     /// Records this order of the legs, or returns the one that was recorded first.

@@ -127,7 +127,7 @@ impl Ledger {
             if self.is_late_refund(kind, payout.receiver, why) {
                 self.pass_to_closure(kept, order.id, payout);
             } else {
-                self.schedule_return(kept, order.id);
+                self.schedule_return(kept, order.id, why);
                 self.report_not_received(order.id, payout, why);
             }
         }

@@ -84,11 +84,10 @@ impl Books {
     fn other_legs(&self) {
         let Self { ann, bo, shop, .. } = *self;
         let first = self.send("shared", &[(ann, shop, 1), (bo, shop, 2)]);
-        let second = self.send("shared", &[(bo, shop, 4), (ann, shop, 8)]);
-        assert_eq!(self.send("shared", &[(ann, shop, 16), (bo, shop, 2)])["code"], "KEY_REUSED");
-        for (payer, made) in [(ann, first), (bo, second)] {
-            assert_eq!(made["transfer"], self.look_up(payer, "shared").unwrap());
+        for legs in [[(bo, shop, 4), (ann, shop, 8)], [(ann, shop, 16), (bo, shop, 2)]] {
+            assert_eq!(self.send("shared", &legs)["code"], "KEY_REUSED");
         }
+        assert_eq!(first["transfer"], self.look_up(ann, "shared").unwrap());
     }
 
     fn two_callers(&self) {
@@ -153,7 +152,7 @@ fn the_same_legs_in_any_order_pay_once() {
     let books = Books { cluster, tenant, ann, amy, bo, shop };
     assert_eq!(books.takings(Books::other_first_payer), 9);
     assert_eq!(books.takings(Books::one_payer), 5);
-    assert_eq!(books.takings(Books::other_legs), 15);
+    assert_eq!(books.takings(Books::other_legs), 3);
     assert_eq!(books.takings(Books::two_callers), 30);
     assert_eq!(books.takings(Books::rejected), 0);
     assert_eq!(books.takings(Books::unrecorded), 3);

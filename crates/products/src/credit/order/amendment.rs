@@ -81,17 +81,29 @@ impl Draft<'_> {
     pub(super) fn excuse(&mut self, incident: u32, date: BusinessDate) {
         self.journal.is_refund =
             self.journal.drawn() == 0 && self.body.line.has(Feature::CreditFacts);
-        let mut outcome = self.body.line.excuse_default(date);
-        let mut amendment = Amendment::Default { incident, date };
-        let is_amendment = |it: &mut Record| matches!(it, Record::Credit(Mark::Amended(_)));
-        if let Some(Record::Credit(Mark::Amended(cleared))) =
-            outcome.records.extract_if(.., is_amendment).next()
-        {
-            amendment = cleared;
-        }
-        self.commit(outcome, Route::Direct);
+        let amendment = self.clear_default(date).unwrap_or(Amendment::Default { incident, date });
         let reason = format!("the appeal against score incident {incident} was upheld");
         self.withdraw(amendment, &reason);
+    }
+
+    /// Clears the default that only a bank's late confirmation of a repayment has caused.
+    pub(super) fn excuse_late_bank(&mut self, requested: BusinessDate, amount: u64) {
+        let averted = self.body.line.averted_default(requested, amount);
+        if let Some(amendment) = averted.and_then(|date| self.clear_default(date)) {
+            self.withdraw(
+                amendment,
+                "the bank has confirmed a repayment that was requested in time",
+            );
+        }
+    }
+
+    /// Returns the amendment that the credit record needs, if the line knows the default.
+    fn clear_default(&mut self, date: BusinessDate) -> Option<Amendment> {
+        let mut outcome = self.body.line.excuse_default(date);
+        let is_amendment = |it: &mut Record| matches!(it, Record::Credit(Mark::Amended(_)));
+        let record = outcome.records.extract_if(.., is_amendment).next();
+        self.commit(outcome, Route::Direct);
+        if let Some(Record::Credit(Mark::Amended(cleared))) = record { Some(cleared) } else { None }
     }
 
     /// Writes the amendment to the credit record, and a copy that readers of any page can look up.

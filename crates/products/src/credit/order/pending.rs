@@ -72,6 +72,18 @@ impl Pending {
         Ok(())
     }
 
+    /// What it pays of the oldest bill first, if it is a repayment from a card.
+    fn repaid_by_card(&self) -> Option<u64> {
+        let Activity { kind, card, amount, .. } = self.activity;
+        let amount = match self.operation {
+            Operation::Repay(_, part, allocation) => {
+                (allocation == Allocation::OldestFirst).then_some(part)?
+            }
+            _ => amount,
+        };
+        (kind == ActivityKind::Repayment && card.is_some()).then_some(amount)
+    }
+
     pub(super) const fn waits_until(&self) -> Time {
         self.since.plus_ms(BANK_WAIT_MS)
     }
@@ -193,6 +205,12 @@ impl Draft<'_> {
             let was_lost = self.body.lost.contains(&activity.id);
             let owed = self.body.line.receivables().total();
             self.body.lost.retain(|lost| *lost != activity.id);
+            if !was_lost
+                && self.body.line.has(Feature::LateConfirmations)
+                && let Some(amount) = pending.repaid_by_card()
+            {
+                self.excuse_late_bank(activity.date, amount);
+            }
             // On failure the money stays in credit clearing, where the audit shows it.
             let Ok(outcome) = self.outcome_of(&pending) else { continue };
             if activity.kind == ActivityKind::Repayment {

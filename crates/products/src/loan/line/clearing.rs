@@ -64,6 +64,17 @@ impl Line {
         next.finish(self)
     }
 
+    /// The date of the default that a repayment of `amount` would have averted, had it been booked on the day of its request.
+    #[must_use]
+    pub fn averted_default(&self, requested: BusinessDate, amount: u64) -> Option<BusinessDate> {
+        let bill = self.bills.iter().find(|it| it.is_overdue())?;
+        let missed =
+            self.facts.missed.iter().find(|it| it.number == bill.number && it.ended.is_none())?;
+        let owed = self.debts.sum(|it| it.bill == bill.number && it.kind != Kind::Penalty);
+        (requested < missed.date && amount >= owed.saturating_sub(bill.deferrable))
+            .then_some(missed.date)
+    }
+
     /// The plans that held a disputed amount: its own, and then those converted since.
     fn plan_shares(&self, dispute: &Dispute) -> Vec<PlanShare> {
         let is_ordinary = |it: Item| it.bill == dispute.place && it.kind.may_revolve();

@@ -55,7 +55,7 @@ fn a_card_repayment_counts_on_its_own_day_and_later_requests_on_theirs() {
 }
 
 #[test]
-fn a_silent_bank_stops_the_clock_for_one_day_only() {
+fn a_silent_bank_stops_the_clock_for_one_day_and_its_late_confirmation_clears_the_default() {
     let mut it = Borrower::with_cards();
     it.buy(50_000);
     it.jump(midnight("02-12"));
@@ -63,7 +63,7 @@ fn a_silent_bank_stops_the_clock_for_one_day_only() {
     it.reach("02-13");
     assert_eq!(it.body().line.status(), Status::Suspended);
     it.bank_says(Word::Paid);
-    assert_eq!(it.debt(), 100);
+    assert_eq!((it.debt(), it.body().line.status()), (0, Status::Active));
 }
 
 #[test]
