@@ -9,6 +9,8 @@ Its best, as `bench/run --tune postgres` shows by trying:
   allow) from 4 clients; more clients wait for each other's accounts.
 - No checkpoint falls into a run (`max_wal_size`), statistics and JIT are off, and the buffers hold everything.
 - `commit_delay` is 0: with so many clients the sync itself gathers them; 100 µs changed nothing that could be seen.
+- A checkout is three statements, each sent and committed by itself, since a shop and its customer take turns. Paying and settling
+  are functions, in `postgres_checkout.sql`, which are faster than one statement with `WITH`.
 What is never turned off: fsync, synchronous_commit, full_page_writes.
 """
 
@@ -75,6 +77,33 @@ def script(form, hot, order, bulk):
     return "\n".join(lines) + "\n"
 
 
+def checkout_script(form: str) -> str:
+    """A checkout's three transactions. A step that is repeated changes nothing. Each locks one account at most, so none deadlock."""
+    draws = ["\\set n :n + 1", "\\set number :n * 1024 + :client_id", "\\set merchant random(1, :accounts)",
+             "\\set payer random(1, :accounts)", "\\set amount random(1, 1000)"]
+    create = "INSERT INTO charges (number, merchant, amount) VALUES (:number, :merchant, :amount) ON CONFLICT DO NOTHING;"
+    if form == "function":
+        steps = ["SELECT pay(:number, :merchant, :payer, :amount);", "SELECT settle(:number, :merchant, :client_id);"]
+    else:
+        steps = [
+            "WITH paid AS (UPDATE charges SET state = 'p', payer = :payer"
+            " WHERE number = :number AND merchant = :merchant AND state = 'u' AND amount = :amount RETURNING amount)"
+            " UPDATE accounts SET posted = posted - amount FROM paid WHERE id = :payer;",
+            "WITH settled AS (UPDATE charges SET state = 's', fee = fee_of(amount)"
+            " WHERE number = :number AND merchant = :merchant AND state = 'p' RETURNING amount, fee),"
+            " earned AS (UPDATE fees SET posted = posted + fee FROM settled WHERE id = :client_id)"
+            " UPDATE accounts SET posted = posted + amount - fee FROM settled WHERE id = :merchant;",
+        ]
+    return "\n".join([*draws, create, *steps]) + "\n"
+
+
+def check_checkouts(server: "Server") -> None:
+    """Every charge is settled, and each balance is what the charges add up to."""
+    wrong = server.ask("SELECT what FROM wrong")
+    if wrong:
+        raise RuntimeError(f"the checkouts left {', '.join(wrong.splitlines())}")
+
+
 def parse_pgbench(text):
     """Transactions, and how long they took without connecting."""
     posted = int(re.search(r"^number of transactions actually processed: (\d+)", text, re.M)[1])
@@ -91,7 +120,7 @@ def parse_log(lines):
 class Server:
     """A server on a data directory of its own."""
 
-    def __init__(self, folder, accounts, extra):
+    def __init__(self, folder, accounts, extra, schemas=("postgres.sql",)):
         self.folder = Path(folder)
         self.folder.mkdir(parents=True)
         self.user = common.nobody()
@@ -109,7 +138,7 @@ class Server:
         )
         try:
             common.wait_for(self._is_ready, self.process, "postgres")
-            sql = Path(__file__).with_name("postgres.sql").read_text(encoding="utf-8")
+            sql = "".join(Path(__file__).with_name(name).read_text(encoding="utf-8") for name in schemas)
             self._run("psql", *self._address(), "-d", "postgres", "-q", "-v", "ON_ERROR_STOP=1", "-v", f"accounts={accounts}", input=sql)
             self.ask("VACUUM ANALYZE accounts")
             self.ask("CHECKPOINT")
@@ -148,9 +177,11 @@ def run(row, folder, seconds, warm_up_s):
     """The row's work for `seconds`, after a warm-up."""
     clients, threads = row.get("clients", 32), row.get("threads", 1)
     bulk, accounts = row.get("bulk", 1), row["accounts"]
-    server = Server(folder, accounts, row.get("settings", {}))
+    is_checkout = row.get("work") == "checkout"
+    form = row.get("form", "function" if is_checkout else "pipeline")
+    server = Server(folder, accounts, row.get("settings", {}), ["postgres.sql", *(["postgres_checkout.sql"] if is_checkout else [])])
     try:
-        text = script(row.get("form", "pipeline"), row.get("hot", 0), row.get("keys", "ordered"), bulk)
+        text = checkout_script(form) if is_checkout else script(form, row.get("hot", 0), row.get("keys", "ordered"), bulk)
         file = Path(folder) / "transfer.sql"
         file.write_text(text, encoding="utf-8")
 
@@ -162,7 +193,7 @@ def run(row, folder, seconds, warm_up_s):
             return proc.run_client(command, **server._who())
 
         drive(0, warm_up_s)
-        count = "SELECT count(*) FROM transfers"
+        count = f"SELECT count(*) FROM {'charges' if is_checkout else 'transfers'}"
         rows_before, cpu_before = int(server.ask(count)), proc.cpu_s(server.process)
         disk_before = proc.written(server.folder)
         output, client_cpu_s = drive(1, seconds, "-l", "--log-prefix", str(server.folder / "latency"))
@@ -171,6 +202,9 @@ def run(row, folder, seconds, warm_up_s):
         transactions, length, failed = parse_pgbench(output)
         posted = int(server.ask(count)) - rows_before
         kept = int(server.ask("SELECT sum(posted) FROM accounts"))
+        if is_checkout:
+            check_checkouts(server)
+            kept += int(server.ask("SELECT sum(posted) FROM fees"))
         # With random keys one in many millions may be drawn twice; it is answered, and moves nothing.
         if posted > transactions * bulk or posted < (transactions * bulk) * 0.9999 or failed:
             raise RuntimeError(f"{transactions} × {bulk} were claimed, {failed} failed, and there are {posted} rows")
@@ -179,7 +213,7 @@ def run(row, folder, seconds, warm_up_s):
         lines = [line for log in server.folder.glob("latency.*") for line in log.read_text().splitlines()]
         latencies = parse_log(lines)
         at = {name: common.percentile(latencies, share) for name, share in (("p50", 0.5), ("p99", 0.99), ("p999", 0.999))}
-        settings = {"clients": clients, "threads": threads, "form": "bulk" if bulk > 1 else row.get("form", "pipeline"),
+        settings = {"clients": clients, "threads": threads, "form": "bulk" if bulk > 1 else form,
                     "bulk": bulk, **row.get("settings", {})}
         checks = {"claimed": transactions * bulk, "rows": posted, "balances": kept}
         return common.outcome(posted, length, at, "postgres", cpu_s, client_cpu_s, written, settings, checks)
@@ -195,4 +229,5 @@ TUNE = [
     {"clients": 32, "settings": {"wal_sync_method": "open_datasync"}},
     {"clients": 4, "bulk": 50}, {"clients": 16, "bulk": 50}, {"clients": 4, "bulk": 80},
     {"clients": 8, "hot": 100}, {"clients": 32, "hot": 100}, {"clients": 32, "hot": 100, "form": "function"},
+    *({"work": "checkout", "clients": clients, "form": form} for clients in (16, 32, 64) for form in ("statement", "function")),
 ]
