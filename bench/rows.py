@@ -2,7 +2,8 @@
 
 `ours` are the arguments of `paycore bench`. Rows of one `group` take turns with each other too; `base` is the row of ours
 that a row is held against. A row runs by its own name or its group's. Its ratios compare rates, or what `figure` names:
-a latency, or the bytes of `history`. `counts_shares` counts only the claims that paid.
+a latency, or the bytes of `history`. `counts_shares` counts only the claims that paid. `released` replaces `ours` for the earlier
+release, if that cannot do the same.
 """
 
 ACCOUNTS = 10_000
@@ -112,6 +113,32 @@ ROWS = [
     {"name": "checkout", "title": "checkouts", "ours": ["checkout", *SPAWN], "peers": {}},
     {"name": "spring-festival", "title": "New Year's Eve, peak of 12,000 claims a second; latency outside the fault",
      "ours": ["spring-festival", *SPAWN, "--rate", "12000"], "figure": "p99", "peers": {}},
+]
+
+
+def _by_calls_and_session(name: str, flags: list[str], peers: dict) -> list[dict]:
+    """Both rows have the same callers, so that only the session differs. Release 0.5.0 can only make single calls."""
+    calls = [name, *SPAWN, *SHARDED, "--connections", "4", "--inflight", "64", *flags]
+    row = {"group": f"{name}s", "peers": peers}
+    return [row | {"name": f"{name}-calls", "title": f"{name}s of 256 callers, single calls", "ours": calls},
+            row | {"name": f"{name}-session", "title": f"{name}s of 256 callers, in sessions; an earlier release makes single calls",
+                   "ours": [*calls, "--door", "session"], "released": calls, "base": f"{name}-calls"}]
+
+
+def _groups(groups: int, callers: int) -> dict:
+    """`callers` is the load for each group. Equal totals would leave each of many groups with few requests for an entry."""
+    row = {"name": f"groups-{groups}x{callers}", "group": "groups", "peers": {},
+           "title": f"16 shards in {'one group' if groups == 1 else f'{groups} groups'}, {callers} single callers for each group",
+           "ours": [*ONE_CALL, "--shards", "16", "--groups", str(groups), "--connections", str(4 * groups), "--inflight", str(callers // 4)]}
+    return row | ({"base": f"groups-1x{callers}"} if groups > 1 else {})
+
+
+ROWS += [
+    *_by_calls_and_session("checkout", [], {"postgres": _postgres(work="checkout", clients=32)}),
+    *_by_calls_and_session("repayment", ["--bank-errors", "0%"], {}),
+    *(_groups(groups, callers) for callers in (16, 256) for groups in (1, 16)),
+    {"name": "new-years-eve", "title": "shares of the New Year's Eve preset", "counts_shares": True,
+     "ours": ["envelope-rush", *SPAWN, "--preset", "new-years-eve"], "peers": {}},
 ]
 
 

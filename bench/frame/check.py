@@ -200,6 +200,10 @@ class Tables(unittest.TestCase):
         for row in rows.ROWS:
             self.assertLessEqual({word for word in row["ours"] if word.startswith("--")}, flags, row["name"])
 
+    def test_sessions_are_compared_with_the_same_callers_making_single_calls(self):
+        for calls, session in (rows.chosen([group]) for group in ("checkouts", "repayments")):
+            self.assertEqual((session["released"], session["ours"]), (calls["ours"], [*calls["ours"], "--door", "session"]))
+
 
 class LongRuns(unittest.TestCase):
     """What `bench/steady` makes of a run."""
@@ -261,7 +265,7 @@ class Festival(unittest.TestCase):
 
     def test_ratios_are_for_a_share_and_without_the_generator(self) -> None:
         def runs(posted: int, bench: int) -> list[dict]:
-            counts = {"workload": "envelope-rush", "posted": posted, "attempts": 1_000, "cpu_s": {"n1": 1, "bench": bench}}
+            counts = {"workload": "envelope-rush", "posted": posted, "attempts": 1_000, "cpu_s": {"n1": 1, "bank": bench / 2, "bench": bench / 2}}
             return in_rounds([ours.parse_summary(json.loads(sample("summary.json")) | counts, counts_shares=True)])
 
         text = table.held_against(table.ratio(runs(50, 3), runs(10, 1), "per_s"))

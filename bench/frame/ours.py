@@ -101,7 +101,7 @@ def run(row, folder, seconds, binary=BINARY, is_checked: bool = True):
                 progress.read(line)
             if MEASURED in line:
                 ended = time.monotonic()
-                history_files = min(len(list(node.glob("*/vol-*"))) for node in (folder / "data").iterdir())
+                history_files = min(len(list(node.glob("*/vol-*"))) for node in folder.glob("data/n[0-9]*"))
                 if not is_checked:
                     outcome = progress.outcome()
                     process.kill()

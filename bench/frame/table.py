@@ -7,6 +7,8 @@ from . import environment
 
 # A rate can depend on the length of its run, so the table names the runs that differ by more than this.
 LENGTH_TOLERANCE = 0.1
+# The processes of a run that a deployment's nodes and gateways do not pay for.
+NOT_SERVERS = ("bench", "client", "bank", "backup")
 
 
 def spread(values):
@@ -16,8 +18,8 @@ def spread(values):
 
 
 def servers_cpu(run: dict) -> float:
-    """CPU seconds for each transfer, without the load generator's."""
-    return sum(used for name, used in run["cpu_s"].items() if name not in ("bench", "client")) / run["posted"]
+    """CPU seconds for each transfer, of the nodes and the gateway, or of a peer's server."""
+    return sum(used for name, used in run["cpu_s"].items() if name not in NOT_SERVERS) / run["posted"]
 
 
 def digest(runs):
@@ -118,7 +120,7 @@ def markdown(result):
         "",
         "The ratio is ours to the other side's, or to another row of ours, as the median and range of the rounds' ratios: transfers "
         "a second (more is better) or p99 or bytes of history where it says so, and CPU for each (less is better). "
-        "Servers' CPU leaves out the load generator. CPU is user and system "
+        "Servers' CPU leaves out the load generator, the simulated bank and the backup. CPU is user and system "
         "time of every process, in µs a transfer; bytes are the whole disk's, a transfer; latency is p50 / p99 / p99.9 in ms, "
         "of a request: of a batch where transfers go in batches.",
         "",

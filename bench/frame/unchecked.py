@@ -12,11 +12,12 @@ STOP_SECONDS_MAX = 30
 
 
 def process_names(bench: int) -> dict[int, str]:
-    """The gateway and the nodes of a run, by process id."""
+    """The processes of a run, by process id, with the names that its summary gives them."""
     names = {}
     for child in proc.children(bench):
         words = Path(f"/proc/{child}/cmdline").read_text(encoding="utf-8").split("\0")
-        names[child] = f"n{words[words.index('--id') + 1]}" if "--id" in words else "gateway"
+        other = "bank" if words[1:2] == ["bank-sim"] else "backup" if words[1:3] == ["cluster", "backup"] else "gateway"
+        names[child] = f"n{words[words.index('--id') + 1]}" if "--id" in words else other
     return names
 
 
