@@ -135,7 +135,7 @@ impl Ledger {
             AuditEntry::Archived(range) => self.keep_range(&range, fetched)?,
             AuditEntry::Entropy(entropy) => self.add_entropy(entropy)?,
             AuditEntry::Subject(wallet, objects) => {
-                self.name_subject_everywhere(wallet, objects)?
+                self.name_subject_everywhere(wallet, objects)?;
             }
             AuditEntry::Seal(seal) => self.keep_seal(&seal)?,
             AuditEntry::Progress { number, state } => self.keep_progress(number, state)?,
