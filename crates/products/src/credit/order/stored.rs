@@ -65,6 +65,8 @@ impl<C> Decode<C> for Body {
             has_restored_debt: false,
             corrections: RecentCorrections::default(),
             lost: Vec::new(),
+            recovered_at: ledger::Time(0),
+            prepaid: 0,
         };
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
