@@ -101,7 +101,7 @@ impl Api {
                     Page { api, grant, directory, bank, gate, deadline, is_blocked, report };
                 match (gate.is_unbooked(now), asked.open_anyway.as_str(), place) {
                     (true, "", place) | (false, "", place @ Place::Report(_)) => {
-                        page.book(place).await?
+                        page.book(place).await?;
                     }
                     (false, "", _) => page.book(Place::Report(None)).await?,
                     (true, reason, _) => page.force(reason).await?,

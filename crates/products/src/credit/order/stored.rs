@@ -65,7 +65,7 @@ impl<C> Decode<C> for Body {
             has_restored_debt: false,
             corrections: RecentCorrections::default(),
             lost: Vec::new(),
-            recovered_at: ledger::Time(0),
+            recovered_at: Time(0),
             prepaid: 0,
         };
         if has_more(decoder) {
