@@ -273,7 +273,7 @@ impl Page<'_> {
             let intent = if is_action { grant.attribute(intent) } else { intent };
             api.writer.ask(intent, deadline.into()).await.map(|(_, answer)| answer.outcome)
         };
-        convert::recover_payment(listed, self.bank.number, directory, submit).await
+        Ok(convert::recover_payment(listed, self.bank.number, directory, submit).await?)
     }
 
     /// Reports on a page of payments with notes. It comes last, because a later payment can settle an earlier one.
