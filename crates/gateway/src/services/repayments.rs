@@ -196,7 +196,7 @@ impl Api {
                 }
             }
             Some(LostPayment::ByClock(stop)) => {
-                self.stop_repeats(attributed(stop), case, caller.deadline).await?
+                self.stop_repeats(attributed(stop), case, caller.deadline).await?;
             }
             None => {}
         }

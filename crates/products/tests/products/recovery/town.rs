@@ -369,9 +369,9 @@ impl Town {
     }
 
     fn must(&mut self, tenant: TenantId, command: Command) {
-        let request = self.live.request(tenant, command.clone());
-        let outcome = self.live.ask(request, &mut self.banks);
-        assert!(matches!(outcome, Some(Ok(_))), "{outcome:?} for {command:?}");
+        let request = self.live.request(tenant, command);
+        let outcome = self.live.ask(request.clone(), &mut self.banks);
+        assert!(matches!(outcome, Some(Ok(_))), "{outcome:?} for {request:?}");
     }
 
     pub(super) fn wait_until(&mut self, end: Time) {
