@@ -157,7 +157,7 @@ impl Replay {
         let profile = self.profiles.entry(leg.payer).or_default();
         match kind {
             "repayment" | "service_order" => {
-                profile.observe_hold(leg.amount.minor(), leg.posting.at)
+                profile.observe_hold(leg.amount.minor(), leg.posting.at);
             }
             // The ledger does not count the repayment of a credit line.
             "credit" | "post" => {}
