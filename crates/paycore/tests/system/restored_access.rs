@@ -165,7 +165,7 @@ fn a_restore_names_the_api_keys_that_work_again() {
 #[test]
 fn a_restore_is_refused_while_an_old_node_answers() {
     let mut old = Cluster::builder().tls("required").start();
-    old.leader();
+    old.introduced();
     old.json(BACK_UP);
     let backup = old.home.path().join("backup").display().to_string();
     let restore = format!("cluster restore {backup} --topology cluster.toml --node 1 --data new");
