@@ -75,11 +75,10 @@ async fn read(
     if index == 0 && request.stale_ok && replica.group().is_behind() && !is_status {
         return Err(Failure::NoLeader);
     }
-    match question {
-        Question::Status(_) => {}
+    if !is_status {
         // With a stale directory, an old gateway would itself answer that a new alias or key does not exist.
-        Question::Directory(_) => gateway_level::check_read(level, level)?,
-        _ => gateway_level::check_read(request.level, level)?,
+        let known = if matches!(question, Question::Directory(_)) { level } else { request.level };
+        gateway_level::check_read(known, level)?;
     }
     let mut mentioned = Mentioned::by(&question)?;
     let timeout = Duration::from_millis(request.timeout_ms.into());
@@ -122,7 +121,6 @@ async fn read(
         Question::Statements(question) => Some(statements(replica, &question).await?),
     };
     let mentioned = if answer.is_some() { mentioned } else { Mentioned::default() };
-    let annotations = mentioned.read(replica).await.map_err(failure)?;
     Ok(ReadReply {
         index,
         time_ms: time.0,
@@ -132,7 +130,7 @@ async fn read(
         is_behind: replica.group().is_behind(),
         was_current: replica.group().has_fallen_behind(),
         answer,
-        annotations: annotations.encode(),
+        annotations: mentioned.read(replica).await.map_err(failure)?.encode(),
     })
 }
 

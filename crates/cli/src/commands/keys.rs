@@ -172,7 +172,12 @@ fn ask_cluster(
     });
     let wanted = v1::ApiKey { name: args.name.clone(), tenant, scope: scope.into(), expire_time };
     let context = CliContext::new(invocation)?;
-    app::block_on(async { Ok(context.connect().await?.create_api_key(wanted).await?) })
+    app::block_on(async {
+        let client = context.connect().await?;
+        // The call is never repeated, so a read first waits for a gateway that is still starting.
+        client.clock().await?;
+        Ok(client.create_api_key(wanted).await?)
+    })
 }
 
 #[derive(Serialize)]

@@ -276,13 +276,12 @@ impl Api {
         deadline: Instant,
     ) -> Result<(), Status> {
         let why = match (keeps, revokes) {
-            (true, false) => return Ok(()),
             (false, true) => return self.reads.require(Feature::GuardedRotations, deadline).await,
             (true, true) => "cannot be combined with `revoke_old_keys`",
             (false, false) if self.reads.has(Feature::GuardedRotations, &[], deadline).await? => {
                 "is missing; set it for a routine rotation, or `revoke_old_keys` if a key has leaked"
             }
-            (false, false) => return Ok(()),
+            (_, false) => return Ok(()),
         };
         Err(refused(Refusal::field("keep_old_keys", why)))
     }

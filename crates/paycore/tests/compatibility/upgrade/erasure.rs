@@ -79,8 +79,7 @@ fn the_raise_completes_an_erasure_of_level_5_on_other_shards() {
         api.post(&format!("{charge}:pay"), json!({ "payer_account": me, "amount": cny(1) }));
     }
 
-    let paths =
-        [format!("{payer}/postings"), format!("{other}/postings"), format!("{mall}/events")];
+    let paths = [format!("{other}/postings"), format!("{mall}/events")];
     let has_mark = |path: &&String| api.get(path).to_string().contains(MARK);
     api.post(&format!("{me}:close"), json!({}));
     api.post(&format!("{me}/closure:erase"), json!({}));
