@@ -47,10 +47,12 @@ impl Body {
         self.recovery.at.plus_ms(PATIENCE_MS)
     }
 
-    /// Whether it may wait for what has answered with this rejection.
+    /// Whether it may wait for what has answered with this rejection. An order that is missing gives the same as one that is closed.
     pub(super) fn may_await(&self, why: Rejection, now: Time) -> bool {
-        matches!(why, Rejection::OrderNotFound | Rejection::AccountNotFound)
-            && self.recovery.is_lost
+        matches!(
+            why,
+            Rejection::OrderNotFound | Rejection::OrderNotPayable | Rejection::AccountNotFound
+        ) && self.recovery.is_lost
             && now < self.patience_ends()
     }
 }

@@ -93,7 +93,7 @@ impl Stranded {
         let Self { reference, tenant, account, target, amount, waits_until } = self;
         let fate = match waits_until {
             Some(until) => {
-                format!("waits until {until} for {target} to be created again or unfrozen")
+                format!("waits until {until} for {target}, which is missing, frozen or closed")
             }
             None => format!("was refused by {target}, and is in {account}"),
         };

@@ -294,7 +294,7 @@ fn a_new_customers_service_order_is_not_collected_again() {
     town.wait(3 * DAY_MS);
     let order = service_order::Body::read(&town.live.order(service_order_id(LOST)).unwrap());
     assert_eq!(order.unwrap().state(town.live.now), ServiceOrderState::Done);
-    assert_eq!((town.banks.sum(Bank::Payers), town.balance(newcomer(LOST))), (AMOUNT, 0));
+    assert_eq!((town.banks.sum(Bank::Payers), town.balance(newcomer(LOST))), (AMOUNT + BILL, 0));
 }
 
 #[test]
