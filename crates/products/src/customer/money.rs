@@ -46,14 +46,17 @@ impl FeeQuote {
     }
 }
 
+/// An approved payout's terms and events.
+type Payout = (repayment::Terms, Vec<Effect>);
+
 impl Body {
-    /// Authorizes and counts the withdrawal of a closing wallet's money. Returns its terms and its events, unless a risk rule stops it.
+    /// Authorizes and counts the withdrawal of a closing wallet's money, unless a risk rule stops it.
     pub(crate) fn approve_payout(
         &mut self,
         CardPayout { card, amount, currency }: CardPayout,
         record: &Order,
         present: Present<'_>,
-    ) -> Result<Result<(repayment::Terms, Vec<Effect>), Box<Stopped>>, Rejection> {
+    ) -> Result<Result<Payout, Box<Stopped>>, Rejection> {
         payers_card(self, card)?;
         let consent = self.authorize(
             Payee::Card(card),
