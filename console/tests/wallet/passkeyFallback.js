@@ -89,7 +89,10 @@ test('Wallet passkeys: one that a restore has paused asks for the password, and 
     });
     await page.reload();
     await prepare(phone, shop, '1');
-    await phone.pay(/Teahouse/);
+    await phone.type(/Teahouse/);
+    await phone.submit();
+    await phone.sees('Successful', sheet);
+    await phone.tap('Done');
     await phone.sees('Your passkey is paused', sheet);
     const [response] = await Promise.all([page.waitForResponse(/password:check$/), phone.tap('Resume the passkey')]);
     const [{ name }] = await keysOf(me);
