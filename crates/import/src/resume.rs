@@ -95,7 +95,7 @@ impl Import {
             self.check_new_keying(history, &mut run).await?;
         }
         if !is_unchanged && !self.map.exact_names {
-            self.check_new_names(history, &mut run).await?;
+            self.check_new_names(history, &run).await?;
             self.check_rounding(history, &mut run).await?;
         }
         self.check_rows(cluster, &mut run, patience, recorded.is_some(), is_unchanged).await?;

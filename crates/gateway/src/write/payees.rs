@@ -96,7 +96,8 @@ impl Writer {
         deadline: Instant,
     ) {
         let now = Instant::now();
-        let wait = (deadline.saturating_duration_since(now) / 2).min(WAIT);
+        let wait =
+            deadline.saturating_duration_since(now).checked_div(2).unwrap_or_default().min(WAIT);
         let reads_end = now.checked_add(wait).unwrap_or(now);
         self.learn_about_claims(requests, reads_end).await;
         let opens = |it: &Intent| {

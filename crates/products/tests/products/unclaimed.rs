@@ -140,7 +140,7 @@ fn a_share_for_a_missing_account_goes_back_after_a_day() {
     for layout in [Layout::SameShard, Layout::CrossShard] {
         let mut scene = Scene::new(LEVEL_MAX, layout, 1);
         let before = scene.balance(scene.payer);
-        scene.payee.account = AccountId::in_slot(0x77 << 64, scene.payee.account.slot());
+        scene.payee.account = person(if layout == Layout::SameShard { 9 } else { 10 });
         let Step::Ask(tenant, claim) = op::claim_envelope(&mut scene) else { panic!("a request") };
         scene.ask(tenant, claim).unwrap();
         scene.restart();

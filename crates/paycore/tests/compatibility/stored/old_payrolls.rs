@@ -21,20 +21,20 @@ fn a_batch_that_an_earlier_release_paid_from_another_account_is_not_paid_again()
     let [former, firm] = [(); 2].map(|()| open(json!({ "opening_balance": cny(500) })));
     let [paid, unpaid] = [(); 2].map(|()| open(json!({})));
     let mut payment = transfer(&former, &paid, 100);
-    payment["metadata"] = json!({ "batch": "march wages" });
+    payment["metadata"] = json!({ "batch": "march-wages" });
     api.post("transfers", payment);
     let submit = |id: &str, account: &str| {
         let rows = json!([{ "id": id, "account": account, "units_minor": 100 }]);
-        let body = json!({ "payer_account": firm, "batch": "march wages", "amount": cny(100), "rows": rows });
+        let body = json!({ "payer_account": firm, "batch": "march-wages", "amount": cny(100), "rows": rows });
         api.send(&Request::post("payrolls", id, body))
     };
 
-    let is_refused = || {
-        let again = submit("7", &paid);
-        again.answer.to_string().contains("a batch of this name paid the row")
+    let assert_refused = || {
+        let answer = submit("7", &paid).answer.to_string();
+        assert!(answer.contains("a batch of this name paid the row"), "{answer}");
     };
-    assert!(is_refused());
+    assert_refused();
     deployment.raise_to_newest_level();
-    assert!(is_refused());
+    assert_refused();
     submit("8", &unpaid).success();
 }

@@ -29,7 +29,7 @@ pub(super) struct Draft<'a> {
     pub(super) body: Body,
     pub(super) now: Time,
     /// The cluster's feature level. A line's own stops at 5.
-    level: u32,
+    pub(super) level: u32,
     /// When the cluster was restored without gates, or long ago.
     pub(super) restored: Time,
     pub(super) pause: Option<DebtPause>,

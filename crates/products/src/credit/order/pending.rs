@@ -75,11 +75,10 @@ impl Pending {
     /// What it pays of the oldest bill first, if it is a repayment from a card.
     fn repaid_by_card(&self) -> Option<u64> {
         let Activity { kind, card, amount, .. } = self.activity;
-        let amount = match self.operation {
-            Operation::Repay(_, part, allocation) => {
-                (allocation == Allocation::OldestFirst).then_some(part)?
-            }
-            _ => amount,
+        let amount = if let Operation::Repay(_, part, allocation) = self.operation {
+            (allocation == Allocation::OldestFirst).then_some(part)?
+        } else {
+            amount
         };
         (kind == ActivityKind::Repayment && card.is_some()).then_some(amount)
     }
@@ -206,7 +205,7 @@ impl Draft<'_> {
             let owed = self.body.line.receivables().total();
             self.body.lost.retain(|lost| *lost != activity.id);
             if !was_lost
-                && self.body.line.has(Feature::LateConfirmations)
+                && Feature::LateConfirmations.is_on_at(self.level)
                 && let Some(amount) = pending.repaid_by_card()
             {
                 self.excuse_late_bank(activity.date, amount);

@@ -1,13 +1,14 @@
 //! Draws to a card and repayments from one, while the bank's outcome is unknown.
 
 use ledger::AccountKind;
+use ledger::feature::{LEVEL_5, LEVEL_MAX};
 use products::bank::Word;
 use products::credit::line::{Autopay, Prepayment, Pricing, Status};
 use products::credit::order::{Action, ActivityId, ActivityState, CreditEvent, Instalments};
 
 use super::{Borrower, LIMIT, THREE_PERIODS, draw, loan, midnight, repay};
-use crate::operations::{CARD, pays};
-use crate::scene::{BANK, OPENING, minor};
+use crate::operations::{self as op, CARD, pays};
+use crate::scene::{BANK, Layout, OPENING, Scene, minor};
 
 impl Borrower {
     /// The bank answers every pending card payment.
@@ -55,7 +56,7 @@ fn a_card_repayment_counts_on_its_own_day_and_later_requests_on_theirs() {
 }
 
 #[test]
-fn a_silent_bank_stops_the_clock_for_one_day_and_its_late_confirmation_clears_the_default() {
+fn a_silent_bank_stops_the_clock_for_one_day_only() {
     let mut it = Borrower::with_cards();
     it.buy(50_000);
     it.jump(midnight("02-12"));
@@ -63,7 +64,29 @@ fn a_silent_bank_stops_the_clock_for_one_day_and_its_late_confirmation_clears_th
     it.reach("02-13");
     assert_eq!(it.body().line.status(), Status::Suspended);
     it.bank_says(Word::Paid);
-    assert_eq!((it.debt(), it.body().line.status()), (0, Status::Active));
+    assert_eq!(it.debt(), 100);
+}
+
+#[test]
+fn a_late_confirmation_clears_the_default_that_its_repayment_would_have_averted() {
+    for (level, requested, repaid, is_cleared) in [
+        (LEVEL_MAX, "02-12", 50_000, true),
+        (LEVEL_MAX, "02-12", 100, false),
+        (LEVEL_MAX, "02-13", 50_000, false),
+        (LEVEL_5, "02-12", 50_000, false),
+    ] {
+        let mut it = Borrower::of(Scene::new(level, Layout::CrossShard, 1));
+        let payer = it.scene.payer;
+        op::customer(&mut it.scene, payer);
+        it.buy(50_000);
+        it.jump(midnight(requested));
+        it.ask(&repay(repaid, CARD)).unwrap();
+        it.reach("02-16");
+        assert_eq!(it.body().line.status(), Status::Suspended);
+        it.bank_says(Word::Paid);
+        assert_eq!(it.debt() == 50_000 - repaid, is_cleared, "{level} {requested} {repaid}");
+        assert!(!is_cleared || it.body().line.status() == Status::Active);
+    }
 }
 
 #[test]
