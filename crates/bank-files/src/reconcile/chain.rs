@@ -136,6 +136,11 @@ impl<'a> Chain<'a> {
         if in_old.is_some_and(|it| it <= step) { Some(0) } else { in_new }
     }
 
+    /// Whether a statement is near the new one, and yet no balances lead from the one to the other.
+    pub(super) fn is_adrift(&self, old: &Stretch) -> bool {
+        old.days.meet(self.new.days.widened(LINK_DAYS_MAX)) && !self.linked.contains(&old.id)
+    }
+
     fn overlaps_with(&self, old: &Stretch) -> Vec<Overlap> {
         let (theirs, ours) = (cuts(old), &self.cuts);
         let (m, n) = (old.steps.len(), self.new.steps.len());

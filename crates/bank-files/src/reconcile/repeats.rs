@@ -43,10 +43,14 @@ impl<'a> Repeats<'a> {
         let mut all = HashMap::<_, Vec<_>>::new();
         for it in known.movements.values().filter(|it| !known.is_repeat(&it.id)) {
             let Origin::Statement { stretch, .. } = it.origin else { continue };
-            let Some(first) = chain.first_repeat(it) else { continue };
+            let (old, first) = (known.stretches.get(&stretch), chain.first_repeat(it));
+            // Only balances that follow one another outweigh the bank's own reference.
+            let first_by_reference =
+                if old.is_some_and(|it| chain.is_adrift(it)) { Some(0) } else { first };
+            let Some(first_by_reference) = first_by_reference else { continue };
             // Downloads and other formats may have other references.
-            let is_apart = new.format == Format::TradeBill
-                || known.stretches.get(&stretch).is_some_and(|it| it.is_numbered_apart(new));
+            let is_apart =
+                new.format == Format::TradeBill || old.is_some_and(|it| it.is_numbered_apart(new));
             let is_comparable = is_apart && has_references && it.looks.bank_reference.is_some();
             let (is_near, is_found) =
                 (it.days.meet(new.days.widened(DAYS_APART_MAX)), found.movements.contains(&it.id));
@@ -65,9 +69,9 @@ impl<'a> Repeats<'a> {
                 let near = vague.into_iter().flatten().filter(|_| !is_found);
                 let near =
                     near.chain(looks.reference.filter(is_open).map(|it| Key::Words(amount, it)));
-                for key in
-                    near.filter(|_| is_near).chain(own.map(|it| Key::BankReference(amount, it)))
-                {
+                let near = near.filter_map(|key| Some((key, first.filter(|_| is_near)?)));
+                let own = own.map(|it| (Key::BankReference(amount, it), first_by_reference));
+                for (key, first) in near.chain(own) {
                     all.entry(key).or_default().push((looks, it, first));
                 }
             }

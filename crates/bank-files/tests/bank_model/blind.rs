@@ -69,7 +69,8 @@ impl Sample {
             // A refusal shows only that one of the changes was noticed.
             count += changes.min(1);
             files.push(File { text: file.text.clone(), ..changed });
-            if !file.name.starts_with("status") && rng.random_bool(share / 8.0) {
+            if !file.name.starts_with("status") && rng.random_bool(share) && rng.random_ratio(1, 8)
+            {
                 let mut text = redate(&file.text, rng.random_range(1..4));
                 if rng.random_bool(0.5) {
                     text = text
