@@ -128,7 +128,6 @@ async fn read(
         level,
         restore,
         is_behind: replica.group().is_behind(),
-        was_current: replica.group().has_fallen_behind(),
         answer,
         annotations: mentioned.read(replica).await.map_err(failure)?.encode(),
     })

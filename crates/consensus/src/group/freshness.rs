@@ -69,14 +69,6 @@ impl Group {
         self.freshness.is_behind.load(Ordering::Relaxed)
     }
 
-    /// Whether this replica is behind, and has been current since it started.
-    #[must_use]
-    pub fn has_fallen_behind(&self) -> bool {
-        let state = &self.freshness.state;
-        self.is_behind()
-            && state.lock().unwrap_or_else(PoisonError::into_inner).fresh_until.is_some()
-    }
-
     /// Whether this replica may lack entries that were committed more than a minute ago.
     #[must_use]
     pub fn is_too_old(&self) -> bool {

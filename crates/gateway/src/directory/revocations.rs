@@ -5,7 +5,7 @@
 //! | The nodes' answers | Then |
 //! | --- | --- |
 //! | One comes from a current replica | The copy is current |
-//! | None does, although at least half of the nodes answer | The directory has no leader, and so revokes nothing. A gateway without a copy takes the newest |
+//! | None does, although at least half of the nodes answer | The directory has no leader, and so revokes nothing |
 //! | Fewer answer, or none of them can tell | The others may be revoking keys. After [`UNSURE_MAX`], all API keys are refused |
 //!
 //! Half of the nodes behind a partition look like the second case. So the other side reports no revocation as done.
@@ -91,16 +91,19 @@ impl Follower {
         let known = self.known();
         let mut answers = self.reads.ask_all(meta, &changes_after(known.version()));
         let (mut answered, mut silent, mut is_leaderless) = (0_usize, 0_usize, false);
-        let mut first_copies = Vec::new();
         while let Some((node, hearsay)) = answers.next().await {
             match hearsay {
-                Hearsay::Current(reply) => return self.adopt(&known, node, meta, reply).await,
+                Hearsay::Current(reply) => {
+                    let is_complete = self.catch_up(&known, node, meta, reply).await.is_some();
+                    if is_complete {
+                        self.shared.is_read.send_if_modified(|it| !std::mem::replace(it, true));
+                    }
+                    return is_complete;
+                }
                 Hearsay::Behind(reply) => {
+                    // A first copy from an old replica could bring revoked keys back.
                     if *self.shared.is_read.borrow() {
                         self.catch_up(&known, node, meta, reply).await;
-                    } else if reply.was_current {
-                        // A replica that has just started is at its last checkpoint, which would bring revoked keys back.
-                        first_copies.push((node, reply));
                     }
                     (answered, is_leaderless) = (answered.saturating_add(1), true);
                 }
@@ -108,22 +111,8 @@ impl Follower {
                 Hearsay::Silent => silent = silent.saturating_add(1),
             }
         }
-        if !is_leaderless || answered < silent {
-            return false;
-        }
-        match first_copies.into_iter().max_by_key(|(_, reply)| reply.index) {
-            Some((node, reply)) => self.adopt(&known, node, meta, reply).await,
-            None => true,
-        }
-    }
-
-    /// Like [`Self::catch_up`], for a replica from which the gateway may also take its first copy. Returns whether it succeeded.
-    async fn adopt(&self, known: &Arc<Directory>, node: u64, meta: u16, reply: ReadReply) -> bool {
-        let is_complete = self.catch_up(known, node, meta, reply).await.is_some();
-        if is_complete {
-            self.shared.is_read.send_if_modified(|it| !std::mem::replace(it, true));
-        }
-        is_complete
+        // A gateway that was cut off may have missed a revocation, and so may the replicas that are left.
+        is_leaderless && answered >= silent && !*self.shared.is_unsure.borrow()
     }
 
     /// Adds a node's first page to the copy that it was asked for, and reads the rest. `None` if that fails.
@@ -134,7 +123,7 @@ impl Follower {
         meta: u16,
         mut reply: ReadReply,
     ) -> Option<()> {
-        let (mut known, is_behind) = (Arc::clone(before), reply.is_behind);
+        let mut known = Arc::clone(before);
         loop {
             let Some(Answer::Directory(page)) = reply.answer else { return None };
             if page.version <= before.version() {
@@ -145,11 +134,8 @@ impl Follower {
                 return Some(());
             }
             let next = self.reads.ask_through(node, meta, changes_after(known.version())).await;
-            reply = match next {
-                Hearsay::Current(next) => next,
-                Hearsay::Behind(next) if is_behind && next.was_current => next,
-                Hearsay::Behind(_) | Hearsay::Refused | Hearsay::Silent => return None,
-            };
+            let Hearsay::Current(next) = next else { return None };
+            reply = next;
         }
     }
 }

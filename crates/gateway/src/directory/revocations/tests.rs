@@ -20,14 +20,12 @@ enum Node {
     Current,
     /// It has the directory as it was at first.
     Behind,
-    /// Likewise, but only from its checkpoint.
-    Restarted,
     /// It has no replica, and does not forward.
     Old,
     Away,
 }
 
-use Node::{Away, Behind, Current, Old, Restarted};
+use Node::{Away, Behind, Current, Old};
 
 /// No node answers as a leader.
 #[derive(Debug)]
@@ -41,22 +39,17 @@ impl Nodes {
         let node = self.nodes.lock().unwrap()[usize::try_from(node).unwrap()];
         let after = match (node, request.question) {
             (Away, _) => return Err(Status::unavailable("no route")),
-            (Current | Behind | Restarted, Some(Question::Directory(asked)))
-                if request.stale_ok =>
-            {
-                asked.after
-            }
+            (Current | Behind, Some(Question::Directory(asked))) if request.stale_ok => asked.after,
             _ => return Err(status::failure(Failure::NoLeader, None)),
         };
-        let (changes, is_behind) = (self.changes.lock().unwrap(), !matches!(node, Current));
+        let (changes, is_behind) = (self.changes.lock().unwrap(), matches!(node, Behind));
         let known = (1_u64..).zip(changes.iter()).take(if is_behind { 1 } else { usize::MAX });
         let (version, record) = known.last().unwrap();
         let mut change = Vec::new();
         ledger::codec::put_cold(&(Name::ApiKey("shop".to_owned()), version, record), &mut change);
         let changes = Vec::from_iter((version > after).then(|| change.into()));
         let page = DirectoryPage { version, changes, ..DirectoryPage::default() };
-        let (was_current, answer) = (matches!(node, Behind), Some(Answer::Directory(page)));
-        Ok(ReadReply { is_behind, was_current, answer, ..ReadReply::default() })
+        Ok(ReadReply { is_behind, answer: Some(Answer::Directory(page)), ..ReadReply::default() })
     }
 }
 
@@ -88,12 +81,6 @@ struct Scene {
 
 impl Scene {
     async fn start() -> Self {
-        let scene = Self::unread();
-        assert_eq!(scene.after(2, [Current; 5]).await, "granted");
-        scene
-    }
-
-    fn unread() -> Self {
         let (secret, keys) =
             (MacKey::random().unwrap(), [(); 2].map(|()| ApiKey::random().unwrap()));
         let [shop, root] = keys.each_ref().map(|key| key.mac(&secret));
@@ -115,7 +102,9 @@ impl Scene {
         let dial: Arc<dyn Dial> = Arc::<Nodes>::clone(&nodes);
         let vitals = setup.vitals();
         let api = setup.start(&dial, &mut |task| drop(tokio::spawn(task)));
-        Self { nodes, api, vitals, keys }
+        let scene = Self { nodes, api, vitals, keys };
+        assert_eq!(scene.after(2, [Current; 5]).await, "granted");
+        scene
     }
 
     /// What the directory's key gets after some seconds with these nodes. The file's key is never revoked.
@@ -128,8 +117,7 @@ impl Scene {
             grant.map_or_else(|refusal| refusal.code(), |_| "granted")
         });
         assert_eq!(root, if shop == "NO_LEADER" { shop } else { "granted" });
-        let standing = self.vitals.standing();
-        assert_eq!(standing.misses_revocations || !standing.is_directory_read, shop == "NO_LEADER");
+        assert_eq!(self.vitals.standing().misses_revocations, shop == "NO_LEADER");
         shop
     }
 }
@@ -149,6 +137,11 @@ async fn a_gateway_that_is_cut_off_refuses_every_key_after_a_minute() {
     for nodes in [[Away; 5], [Behind, Behind, Away, Away, Away], [Old, Old, Old, Away, Away]] {
         assert_eq!(scene.after(57, nodes).await, "granted", "{nodes:?}");
         assert_eq!(scene.after(4, nodes).await, "NO_LEADER", "{nodes:?}");
+        assert_eq!(
+            scene.after(2, [Behind; 5]).await,
+            "NO_LEADER",
+            "no replica is known to be current"
+        );
         assert_eq!(scene.after(1, [Current; 5]).await, "granted", "{nodes:?}");
     }
 }
@@ -171,13 +164,4 @@ async fn a_revocation_is_confirmed_only_if_no_half_of_the_nodes_can_miss_it() {
         *scene.nodes.nodes.lock().unwrap() = nodes;
         assert_eq!(scene.api.follower.check_reach(1).await.is_ok(), is_confirmed, "{nodes:?}");
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_gateway_starts_without_a_leader_from_a_replica_that_was_current() {
-    let scene = Scene::unread();
-    for nodes in [[Restarted, Old, Old, Away, Away], [Behind, Old, Away, Away, Away]] {
-        assert_eq!(scene.after(5, nodes).await, "NO_LEADER", "{nodes:?}");
-    }
-    assert_eq!(scene.after(2, [Behind, Old, Old, Away, Away]).await, "granted");
 }
