@@ -137,7 +137,7 @@ impl Client {
     /// Reports a payment as fraud, and returns once every shard knows.
     ///
     /// # Errors
-    /// As [`Client::send`], `TRANSFER_NOT_FOUND`, and `INVALID_FIELD` unless it names one payer and one payee.
+    /// As [`Client::send`], `TRANSFER_NOT_FOUND`, `TOO_MANY_FRAUD_REPORTS`, and `INVALID_FIELD` unless it names one payer and one payee.
     pub async fn report_fraud(
         &self,
         payment: impl Into<ReportedPayment>,
@@ -156,7 +156,7 @@ impl Client {
     /// Asks the tenant to report a wallet's payment, as its customer does. `payee` selects one of several.
     ///
     /// # Errors
-    /// As [`Self::report_fraud`], and `TOO_MANY_FRAUD_REPORTS`.
+    /// As [`Self::report_fraud`].
     pub async fn request_fraud_report(
         &self,
         wallet: AccountId,

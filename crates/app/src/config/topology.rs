@@ -111,7 +111,7 @@ pub struct Topology {
     /// Hashing of payment passwords and card fingerprints. Both are unavailable without this section.
     #[serde(default)]
     pub passwords: Option<PasswordSpec>,
-    /// An external risk engine that screens payments. Payments are not screened without this section.
+    /// An external risk engine that screens payments. The built-in risk rules need no section.
     #[serde(default)]
     pub risk: Option<RiskSpec>,
     /// Gives a new cluster a clock that `paycore clock advance` can move. For tests only. A cluster keeps the kind of

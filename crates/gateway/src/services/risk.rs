@@ -150,7 +150,10 @@ impl Risk for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         self.reads.require(Feature::RiskRules, caller.deadline).await?;
-        let parts = convert::rule_parts(&call.get_ref().text, grant.tenant);
+        self.follower.look(caller.deadline).await?;
+        let text = &call.get_ref().text;
+        convert::check_mode(text, &self.follower.known(), grant.tenant).map_err(refused)?;
+        let parts = convert::rule_parts(text, grant.tenant);
         futures::future::try_join_all(parts.map(|part| self.writer.send(part, caller.deadline)))
             .await?;
         self.change_risk(intent, caller).await

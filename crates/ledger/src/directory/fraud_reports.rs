@@ -59,10 +59,10 @@ impl FraudReports {
         self.by_payee.is_empty()
     }
 
-    /// Adds a tenant's report as the meta group would.
+    /// Adds a tenant's report as the meta group would: not if it repeats one, or if the list is full.
     pub fn add(&mut self, report: FraudReport) {
-        if !self.has(&report) {
-            self.put(self.place_for(&report), Some(report));
+        if let Some(place) = self.place_for(&report).filter(|_| !self.has(&report)) {
+            self.put(place, Some(report));
         }
     }
 
@@ -90,16 +90,15 @@ impl FraudReports {
         u16::try_from(place).ok().filter(|_| place < REPORTS_MAX)
     }
 
-    /// At a bound, the oldest report gives way. A payer's own goes first, so that one payer cannot push out the others.
-    fn place_for(&self, new: &FraudReport) -> u16 {
+    /// `None` if the list is full. At a payee's bound its oldest report gives way, and the payee stays listed. The payer's own goes
+    /// first, so that one payer cannot push out the others.
+    fn place_for(&self, new: &FraudReport) -> Option<u16> {
         let now = new.reported_at;
-        let is_crowded = self.against(new.payee, now).count() >= PAYEE_REPORTS_MAX;
-        let oldest = || {
-            let rivals = self.live(now).filter(|(_, old)| !is_crowded || old.payee == new.payee);
-            let is_own = |old: &FraudReport| is_crowded && old.payer == new.payer;
-            rivals.min_by_key(|(_, old)| (!is_own(old), old.reported_at)).map_or(0, |it| it.0)
-        };
-        self.free_place(now).filter(|_| !is_crowded).unwrap_or_else(oldest)
+        if self.against(new.payee, now).count() < PAYEE_REPORTS_MAX {
+            return self.free_place(now);
+        }
+        let rivals = self.live(now).filter(|(_, old)| old.payee == new.payee);
+        rivals.min_by_key(|(_, old)| (old.payer != new.payer, old.reported_at)).map(|it| it.0)
     }
 }
 
@@ -145,11 +144,10 @@ impl Ledger {
             Reporter::Customer => {
                 let waiting =
                     list(by).live(self.now).filter(|(_, old)| old.payer == new.payer).count();
-                let place = list(by).free_place(self.now).filter(|_| waiting < WAITING_MAX);
-                place.ok_or(Rejection::TooManyFraudReports)?
+                list(by).free_place(self.now).filter(|_| waiting < WAITING_MAX)
             }
         };
-        let name = Name::FraudReport(tenant, by, place);
+        let name = Name::FraudReport(tenant, by, place.ok_or(Rejection::TooManyFraudReports)?);
         self.write_if_room(&name, &Record::FraudReport(Box::new(new)))?;
         if by == Reporter::Tenant {
             self.remove_fraud_reports(tenant, Reporter::Customer, |old| {

@@ -57,6 +57,12 @@ impl Directory {
         }
     }
 
+    /// Whether a tenant's rules only flag, although it has never chosen so.
+    #[must_use]
+    pub fn flags_unasked(&self, tenant: TenantId) -> bool {
+        self.get(&Name::RulesEnforced(tenant)).is_none() && !self.enforces_rules(tenant)
+    }
+
     fn rule_file(&self, tenant: TenantId) -> Option<RuleFile> {
         if let Record::RuleFile(file) = self.get(&Name::RuleFile(tenant))? {
             Some(**file)

@@ -1105,8 +1105,8 @@ generate::rejections! {
             until: Time,
         },
         #[code("TOO_MANY_FRAUD_REPORTS", 880, PRECONDITION)]
-        #[error("too many reports already wait for a decision: 8 of one customer, or 5,000 in all")]
-        #[action("Contact the wallet's support. The tenant confirms or withdraws the reports that wait.")]
+        #[error("a list of reports is full: a tenant can have 5,000 in force and 5,000 waiting, and a customer 8 waiting")]
+        #[action("The tenant withdraws some reports, or decides on those that wait. Then report again, under a new idempotency key.")]
         TooManyFraudReports,
         #[code("RISK_CHALLENGED", 881, DEFERRAL)]
         #[error("a risk rule asks for the payment password")]

@@ -111,6 +111,14 @@ impl Rules {
         conditions.map(|it| it.feature.reason()).filter(is_true).min().unwrap_or_default()
     }
 
+    /// Whether a rule outside the shadow asks for more than a flag, by itself or with its points.
+    #[must_use]
+    pub fn can_stop(&self) -> bool {
+        let points_stop = self.verdict_at(i32::MAX) > Verdict::Flag;
+        let stops = |rule: &Rule| rule.verdict > Verdict::Flag || (points_stop && rule.points != 0);
+        self.rules.iter().any(|rule| !rule.is_shadow && stops(rule))
+    }
+
     /// Each name in the order of the file, and whether its rules run in shadow.
     pub fn names(&self) -> impl Iterator<Item = (&str, bool)> {
         self.names.iter().map(|(name, is_shadow)| (name.as_str(), *is_shadow))

@@ -165,7 +165,7 @@ fn a_refused_cent_takes_no_other_payment_along() {
 }
 
 #[test]
-fn a_full_list_gives_up_its_oldest_report() {
+fn a_full_list_keeps_its_reports() {
     let mut reports = FraudReports::default();
     let payee = |number: u64| AccountId::from_u128(number.into());
     for number in 0..=REPORTS_MAX as u64 {
@@ -183,7 +183,21 @@ fn a_full_list_gives_up_its_oldest_report() {
         });
     }
     assert_eq!(reports.live(start()).count(), REPORTS_MAX);
-    assert_eq!([0, 1].map(|it| PayeeReports::of(&reports, payee(it), start()).payers), [0, 1]);
+    let payers = |number| PayeeReports::of(&reports, payee(number), start()).payers;
+    assert_eq!([0, REPORTS_MAX as u64].map(payers), [1, 0]);
+}
+
+#[test]
+fn only_a_rule_in_force_above_a_flag_can_stop() {
+    for (text, can_stop) in [
+        ("rule a: challenge if hour = 1", true),
+        ("deny at 5\nrule a: 5 if hour = 1", true),
+        ("flag at 5\nrule a: 5 if hour = 1", false),
+        ("deny at 5\nrule a: flag if hour = 1\nshadow b: 5 if hour = 1", false),
+        ("shadow a: deny if hour = 1", false),
+    ] {
+        assert_eq!(Rules::parse(text).unwrap().can_stop(), can_stop, "{text}");
+    }
 }
 
 proptest! {

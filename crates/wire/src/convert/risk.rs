@@ -38,6 +38,16 @@ impl ToIntent for v1::PublishRiskRulesRequest {
     }
 }
 
+/// Refuses rules that are meant to stop payments, if they would only flag them without the tenant's having chosen that.
+pub fn check_mode(text: &str, directory: &Directory, tenant: TenantId) -> Result<(), Refusal> {
+    if directory.flags_unasked(tenant) && Rules::parse(text).is_ok_and(|it| it.can_stop()) {
+        let why = "would stop no payment, because an upgraded tenant starts in the mode `flag`; \
+                   first choose a mode, with SetRiskMode or `paycore risk mode enforce|flag`";
+        return Err(Refusal::field("text", why));
+    }
+    Ok(())
+}
+
 /// The requests that write a file's parts. Their keys are new, because another publication may have replaced an earlier attempt's.
 pub fn rule_parts(text: &str, tenant: TenantId) -> impl Iterator<Item = Intent> {
     parts(text).zip(0..RULE_PARTS_MAX).map(move |(part, number)| {

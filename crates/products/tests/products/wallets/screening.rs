@@ -349,6 +349,9 @@ fn an_upgraded_tenant_starts_with_flags() {
     assert_eq!(scene.findings(), [(Verdict::Challenge, false)]);
     let directory = scene.groups[0].ledger.directory();
     assert_eq!([OPERATOR, TenantId(9)].map(|it| directory.enforces_rules(it)), [false, true]);
+    assert_eq!([OPERATOR, TenantId(9)].map(|it| directory.flags_unasked(it)), [true, false]);
+    scene.change(Name::RulesEnforced(tenant), Record::Switch(false)).unwrap();
+    assert!(!scene.groups[0].ledger.directory().flags_unasked(tenant));
     scene.change(Name::RulesEnforced(tenant), Record::Switch(true)).unwrap();
     assert_eq!(scene.authorize_and_send(payee, 1), CHALLENGED);
 }
