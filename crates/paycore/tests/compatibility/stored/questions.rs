@@ -91,6 +91,19 @@ fn earlier_wallets_keep_their_methods_if_the_operator_says_so() {
 }
 
 #[test]
+fn an_earlier_tenant_chooses_its_mode_before_it_publishes_a_denial() {
+    let (_fixture, deployment) = start_at_level_5(Release::V0_5);
+    deployment.raise_to_newest_level();
+    let (api, path) = (&deployment.api, "risk/rules:publish");
+    let rules = |verdict: &str| json!({ "text": format!("rule night: {verdict} if hour = 3") });
+    api.post(path, rules("flag"));
+    let refused = api.send(&Request::post(path, "denial", rules("deny")));
+    assert!(refused.answer.to_string().contains("first choose a mode"), "{refused:?}");
+    api.post("risk/mode:set", json!({ "mode": "flag" }));
+    api.post(path, rules("deny"));
+}
+
+#[test]
 fn a_transaction_from_before_level_5_needs_the_accounts_of_its_legs() {
     let (mut fixture, mut deployment) = start_at_level_5(Release::V0_4);
     let (api, names) = (&deployment.api, &fixture.manifest.recording.level_3[0].names);
