@@ -25,7 +25,7 @@ pub struct Profile {
     #[serde(default)]
     pub(crate) bic: String,
     pub(crate) address: Option<Address>,
-    /// The bank's own transaction codes that mean a single, ordinary transfer.
+    /// The bank's own transaction codes, and the elements, that it uses only for a single, ordinary transfer.
     #[serde(default)]
     pub(crate) transfer_codes: Vec<String>,
     #[serde(default)]

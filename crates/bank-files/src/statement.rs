@@ -64,7 +64,7 @@ pub struct Entry {
     pub other_references: Vec<String>,
     pub party: String,
     pub party_account: String,
-    /// The other party acts for somebody else, so its account says nothing about whose money this is.
+    /// It has a third party, so the other party's account says nothing about whose money this is.
     pub is_on_behalf: bool,
     /// The account that the sender addressed, which may be a virtual one.
     pub own_account: String,
@@ -73,8 +73,8 @@ pub struct Entry {
     pub wording: Wording,
     /// The account's holder wrote the text, and it comes back unchanged.
     pub is_verbatim: bool,
-    /// A transaction code that the reader does not know.
-    pub unknown_code: Option<String>,
+    /// The transaction codes and the elements that the reader does not know.
+    pub unknown: Vec<String>,
     /// What the file says about it that contradicts the rest.
     pub contradiction: Option<&'static str>,
     pub nature: Nature,

@@ -3,9 +3,9 @@
 use client::Currency;
 use spreadsheet::shown;
 
-use super::codes;
 use super::fields::{self, Fault, reference};
 use super::xml::Element;
+use super::{codes, elements};
 use crate::day::Day;
 use crate::statement::{Balance, Entry, Format, Nature, Statement};
 use crate::text::{clip, squeeze};
@@ -143,10 +143,7 @@ fn entry(element: Element<'_>, currency: Currency) -> Result<Entry, Fault> {
         let own = own_amount(*only, currency).filter(|it| *it != 0);
         let is_other_way =
             only.find("CdtDbtInd").map(sign).transpose()? == Some(-whole.amount.signum());
-        let remitted = only.all("RmtInf/Strd/RfrdDocAmt/RmtdAmt").into_iter();
-        let remitted: i128 = remitted.filter_map(|it| amount(it, currency).ok()).sum();
-        let is_wrong = |own: i128| own != 0 && !has_amount(&whole, own);
-        if is_other_way || own.is_some_and(is_wrong) || is_wrong(remitted) {
+        if is_other_way || own.is_some_and(|own| !has_amount(&whole, own)) {
             whole.contradiction = Some("its amount differs from that of its payment");
         } else if own.is_none() && count == 0 && whole.amount > 0 && has_amounts(*only) {
             whole.contradiction = Some("its payment has no amount in this currency to compare");
@@ -154,7 +151,7 @@ fn entry(element: Element<'_>, currency: Currency) -> Result<Entry, Fault> {
         if own.map_or(count == 1 || !is_sum, |own| {
             own > whole.amount.abs() || has_amount(&whole, own)
         }) {
-            return Ok(with_details(whole, *only));
+            return Ok(with_details(whole, *only, currency));
         }
     }
     let mut parts = parts(&whole, &details, currency)?;
@@ -199,16 +196,7 @@ fn whole(
     if total != 0 && !has_amount(&whole, total) {
         whole.contradiction = Some("its amount differs from the total of its batch");
     }
-    // A credit may be smaller than what was sent, by charges. If it is larger, it has more than this payment.
-    let single = details.first().filter(|_| details.len() == 1);
-    let stated = single.into_iter().chain([&element]).flat_map(|it| {
-        ["AmtDtls/TxAmt/Amt", "AmtDtls/InstdAmt/Amt"]
-            .into_iter()
-            .filter_map(move |path| it.find(path))
-    });
-    if stated.filter_map(|it| amount(it, currency).ok()).any(|it| (1..whole.amount).contains(&it)) {
-        whole.contradiction = Some(codes::TOO_LARGE);
-    }
+    elements::read(&mut whole, element, currency);
     Ok(whole)
 }
 
@@ -237,12 +225,16 @@ fn parts(whole: &Entry, details: &[Element<'_>], currency: Currency) -> Result<V
         let Some(own) = own_amount(detail, currency) else { return Ok(Vec::new()) };
         let sign = detail.find("CdtDbtInd").map_or(Ok(whole.amount.signum()), sign)?;
         let part = Entry { line: detail.line(), amount: sign * own, ..shared.clone() };
-        parts.push(with_details(Entry { charges: charges(detail, currency), ..part }, detail));
+        parts.push(with_details(
+            Entry { charges: charges(detail, currency), ..part },
+            detail,
+            currency,
+        ));
     }
     Ok(parts)
 }
 
-fn with_details(mut entry: Entry, detail: Element<'_>) -> Entry {
+fn with_details(mut entry: Entry, detail: Element<'_>, currency: Currency) -> Entry {
     if entry.bank_reference.is_empty() {
         entry.bank_reference = reference(&detail.text(&["Refs/AcctSvcrRef"]));
     }
@@ -264,13 +256,8 @@ fn with_details(mut entry: Entry, detail: Element<'_>) -> Entry {
         entry.party = text(role, &["Nm", "Pty/Nm"]);
         entry.party_account = squeeze(&text(&format!("{role}Acct"), ACCOUNT));
         entry.own_account = squeeze(&text(&format!("{own_role}Acct"), ACCOUNT));
-        let ultimate = text(&format!("Ultmt{role}"), &["Nm", "Pty/Nm"]);
-        entry.is_on_behalf = !ultimate.is_empty() && squeeze(&ultimate) != squeeze(&entry.party);
     }
-    let quoted = references(detail, &["RmtInf/Strd/CdtrRefInf/Ref"]);
-    if entry.amount > 0 && quoted.iter().any(|it| Some(it) != quoted.first()) {
-        entry.contradiction = Some("it pays several references");
-    }
+    elements::read(&mut entry, detail, currency);
     // On its way to us, a payment gets the first of the other references from the banks.
     let own = if entry.amount < 0 { &others[1..] } else { &others[3..] };
     for it in TEXTS.iter().chain(own).flat_map(|path| detail.all(path)) {
@@ -302,16 +289,16 @@ fn read_codes(entry: &mut Entry, element: Element<'_>) {
     if element.find("Refs/MndtId").is_some() && entry.nature == Nature::Unspecified {
         entry.nature = Nature::Collection;
     }
-    let (family, unknown) = (element.find("BkTxCd/Domn/Fmly"), entry.unknown_code.take());
+    let (family, unknown) = (element.find("BkTxCd/Domn/Fmly"), std::mem::take(&mut entry.unknown));
     if let Some(own) = element.find("BkTxCd/Prtry/Cd") {
         codes::read_proprietary(entry, &own.content());
     }
     if let Some(family) = family {
         // Beside a standard code, the bank's own need not be known.
-        entry.unknown_code = None;
+        entry.unknown.clear();
         codes::read_iso(entry, &family.text(&["Cd"]), &family.text(&["SubFmlyCd"]));
     }
-    entry.unknown_code = unknown.or(entry.unknown_code.take());
+    entry.unknown.extend(unknown);
     if entry.is_return && entry.contradiction == Some(codes::WRONG_SIDE) {
         entry.contradiction = None;
     }
@@ -337,7 +324,7 @@ fn sign(element: Element<'_>) -> Result<i128, Fault> {
     }
 }
 
-fn amount(element: Element<'_>, currency: Currency) -> Result<i128, Fault> {
+pub(super) fn amount(element: Element<'_>, currency: Currency) -> Result<i128, Fault> {
     let code = element.attribute("Ccy");
     if code != currency.code() {
         let code = shown(code);

@@ -6,8 +6,16 @@ use crate::text::clip;
 pub(super) const WRONG_SIDE: &str = "its code is that of a payment in the other direction";
 pub(super) const TOO_LARGE: &str = "it is larger than the amount that was sent";
 
-fn mark_as_unknown(entry: &mut Entry, code: &str) {
-    entry.unknown_code = Some(clip(code, 35).to_owned());
+/// Nobody lists more than these in a profile.
+const UNKNOWN_MAX: usize = 16;
+
+pub(super) fn mark_as_unknown(entry: &mut Entry, code: &str) {
+    let code = clip(code, 35).to_owned();
+    if entry.unknown.len() == UNKNOWN_MAX {
+        entry.contradiction = Some("it has many codes or elements that are not known");
+    } else if !entry.unknown.contains(&code) {
+        entry.unknown.push(code);
+    }
 }
 
 /// The family and subfamily of an ISO 20022 bank transaction code.
@@ -68,7 +76,7 @@ pub(super) fn read_swift(entry: &mut Entry, code: &str) {
 
 /// Germany's business transaction code, which says more than the type does.
 pub(super) fn read_german(entry: &mut Entry, code: &str) {
-    entry.unknown_code = None;
+    entry.unknown.clear();
     match code.parse::<u16>() {
         Ok(20 | 51..=54 | 116..=119 | 152..=157 | 163..=169 | 177 | 201 | 202 | 206) => {
             if entry.nature == Nature::Charge {

@@ -2,6 +2,7 @@
 
 mod camt;
 mod codes;
+mod elements;
 mod fields;
 mod file;
 mod mt940;

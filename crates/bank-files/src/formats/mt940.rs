@@ -261,7 +261,8 @@ fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
         rest.split(['/', '\n']).next()
     };
     entry.is_return |= text.contains("/RTRN/");
-    entry.is_on_behalf |= text.contains("/ULTD/") || text.contains("ABWA+");
+    entry.is_on_behalf |=
+        ["/ULTD/", "/ULTC/", "/ULTB/", "ABWA+", "ABWE+"].iter().any(|it| text.contains(it));
     if let Some(quoted) = after(["/EREF/", "EREF+"]) {
         entry.quoted_reference = reference(quoted);
         entry.other_references.push(reference(quoted));
@@ -342,7 +343,12 @@ fn read_subfields(entry: &mut Entry, subfields: &str, separator: char) -> String
             Ok(31) if entry.party_account.is_empty() => entry.party_account = squeeze(value),
             Ok(38) if !value.trim().is_empty() => entry.party_account = squeeze(value),
             Ok(32 | 33) => party.push_str(value),
-            Ok(_) => {}
+            // The batch number, the other party's bank and account, and a return's reason.
+            Ok(10 | 30 | 31 | 34 | 38) => {}
+            Ok(_) => {
+                entry.is_on_behalf |= !value.trim().is_empty();
+                entry.wording.add([value]);
+            }
             // The separator stood in the text.
             Err(_) => entry.wording.add([format!("{code}{value}").as_str()]),
         }

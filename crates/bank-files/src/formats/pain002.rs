@@ -15,6 +15,10 @@ const FINAL_REASONS: [&str; 16] = [
     "AC01", "AC02", "AC03", "AC04", "AC05", "AC07", "BE04", "CNOR", "DNOR", "MD07", "RC01", "RC03",
     "RC04", "RR01", "RR02", "RR03",
 ];
+/// What a message, a block or a payment may have that is read, or harmless.
+const ELEMENTS: &str = "OrgnlMsgId OrgnlMsgNmId OrgnlCreDtTm OrgnlNbOfTxs OrgnlCtrlSum GrpSts StsRsnInf NbOfTxsPerSts \
+    OrgnlPmtInfId PmtInfSts TxInfAndSts StsId OrgnlInstrId OrgnlEndToEndId OrgnlUETR TxSts ChrgsInf TrckrData AccptncDtTm \
+    AcctSvcrRef ClrSysRef OrgnlTxRef";
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct StatusReport {
@@ -38,6 +42,10 @@ pub struct Status {
     reason_codes: Vec<String>,
     /// The amount and, for a payment, the currency, if the file repeats them.
     amount: Option<(String, String)>,
+    /// The ids that the file gives to its message and its block.
+    orders: Vec<String>,
+    /// The payee's account, if the file repeats it.
+    pub(crate) account: String,
     is_contradicted: bool,
 }
 
@@ -54,7 +62,7 @@ pub(crate) enum Verdict {
 
 impl Verdict {
     pub(crate) const CONTRADICTED: Self =
-        Self::Unclear("the status report contradicts itself or the order");
+        Self::Unclear("the status report is not understood, or contradicts itself or the order");
 }
 
 impl Status {
@@ -74,6 +82,11 @@ impl Status {
             _ if self.is_acceptance() => Verdict::Pending,
             _ => Verdict::Unclear("the bank's status is not known"),
         }
+    }
+
+    /// Whether the file names this order, and no other.
+    pub(crate) fn is_about(&self, order: &str) -> bool {
+        !self.orders.is_empty() && self.orders.iter().all(|it| it == order)
     }
 
     pub(crate) fn may_have_amount(&self, minor: i128, currency: Currency) -> bool {
@@ -103,6 +116,12 @@ impl Status {
         reason_codes.sort();
         reason_codes.dedup();
         reason_codes.truncate(FINAL_REASONS.len() + 1);
+        let order = reference(&element.text(&["OrgnlMsgId", "OrgnlPmtInfId"]));
+        let order = Some(order).filter(|it| !it.is_empty());
+        let has_unknown = element
+            .children()
+            .iter()
+            .any(|it| !ELEMENTS.split(' ').any(|known| known == it.name()));
         let is_paid = |code: &str| matches!(code, "ACSC" | "ACCC");
         let is_contradicted = match &own {
             Some(own) if *own == self.code => false,
@@ -118,7 +137,11 @@ impl Status {
             code: own.unwrap_or_else(|| self.code.clone()),
             reason: clip(&tidy(&format!("{reason} {}", self.reason)), REASON_BYTES_MAX).to_owned(),
             reason_codes,
-            is_contradicted: is_contradicted || self.is_contradicted,
+            orders: self.orders.iter().cloned().chain(order).collect(),
+            account: squeeze(
+                &element.text(&["OrgnlTxRef/CdtrAcct/Id/IBAN", "OrgnlTxRef/CdtrAcct/Id/Othr/Id"]),
+            ),
+            is_contradicted: is_contradicted || self.is_contradicted || has_unknown,
             ..Self::default()
         }
     }
@@ -143,7 +166,9 @@ pub(super) fn read(report: Element<'_>) -> Result<StatusReport, Fault> {
         let (block, lines) = (whole.within(element, "PmtInfSts"), element.all("TxInfAndSts"));
         for &it in &lines {
             let ids = ["OrgnlEndToEndId", "OrgnlInstrId"].map(|tag| reference(&it.text(&[tag])));
-            let amount = it.find("OrgnlTxRef/Amt/InstdAmt");
+            let amount = it
+                .find("OrgnlTxRef/Amt/InstdAmt")
+                .or_else(|| it.find("OrgnlTxRef/Amt/EqvtAmt/Amt"));
             let status = block.within(it, "TxSts");
             // Our orders have the same reference in both.
             let names_two = ids.iter().all(|it| it.starts_with("PY")) && ids[0] != ids[1];

@@ -119,6 +119,10 @@ impl<'a> Element<'a> {
         found
     }
 
+    pub(super) fn children(self) -> Vec<Self> {
+        self.node.children().filter(Node::is_element).map(|node| Self { node, ..self }).collect()
+    }
+
     pub(super) fn find(self, path: &str) -> Option<Self> {
         self.all(path).first().copied()
     }

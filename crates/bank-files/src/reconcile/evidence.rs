@@ -62,6 +62,8 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
                 taken.extend(names.iter().map(|it| (*it, item.amount > 0)));
                 let caveat = if item.amount > 0 {
                     (!entry.is_return && ruling.named().is_some()).then_some("it is not marked as a return, and names a customer")
+                } else if paid.clone().any(Standing::is_released) {
+                    Some("it pays a payout that was released; if its row has had a new id since, it is paid twice")
                 } else {
                     let is_misdirected = names.len() == 1 && paid.clone().all(|it| pays_another(entry, it));
                     is_misdirected.then_some("it went to another account than the payee's")

@@ -15,6 +15,7 @@ use crate::payouts::is_structured_reference;
 use crate::profile::{Direction, Profile, Resolve, Rule};
 use crate::register::Known;
 use crate::statement::{Entry, Nature};
+use crate::text::{are_other_accounts, squeeze};
 
 /// Enough of a reference to cover its check digits.
 const FRAGMENT_CHARS: usize = 8;
@@ -35,7 +36,7 @@ pub(super) struct Rules<'a> {
 /// The rules of one direction.
 #[derive(Default)]
 struct Side<'a> {
-    /// Also by the counterparty of a rule that has no text, since a file may have that in its text.
+    /// Also by the account number of a rule that has no text, since a file may have that in its text.
     by_text: BTreeMap<String, Vec<Resolved<'a>>>,
     by_party: HashMap<&'a str, Vec<Resolved<'a>>>,
     by_virtual_account: BTreeMap<String, Vec<AccountId>>,
@@ -66,6 +67,18 @@ struct Evidence {
     confirmed: Option<AccountId>,
     /// Its text has something like a reference that is nobody's.
     has_fragment: bool,
+    /// A person has confirmed its counterparty, which may pay for others too.
+    is_shared: bool,
+}
+
+impl Evidence {
+    /// Adds what one place in the entry names, and what it may name if it was cut.
+    fn name(&mut self, whole: BTreeSet<AccountId>, longer: BTreeSet<AccountId>) {
+        let all = &whole | &longer;
+        self.common = Some(self.common.as_ref().map_or_else(|| all.clone(), |it| it & &all));
+        self.named.extend(whole);
+        self.possible.extend(longer);
+    }
 }
 
 impl<'a> Rules<'a> {
@@ -85,6 +98,7 @@ impl<'a> Rules<'a> {
             }
             if let Some(own) = &rule.virtual_account {
                 side.by_virtual_account.entry(own.clone()).or_default().push(account);
+                side.by_text.entry(own.clone()).or_default().push((account, rule));
             } else if let Some(text) = rule.text.as_ref().or(rule.counterparty.as_ref()) {
                 side.by_text.entry(text.clone()).or_default().push((account, rule));
             } else {
@@ -136,9 +150,8 @@ impl<'a> Rules<'a> {
 
     /// What is not understood about an entry, so that nothing in it is proof.
     pub(super) fn caveat(&self, entry: &Entry) -> Option<String> {
-        let code =
-            entry.unknown_code.as_ref().filter(|it| !self.profile.transfer_codes.contains(it));
-        let code = code.map(|it| format!("its code `{it}` is not known"));
+        let code = entry.unknown.iter().find(|it| !self.profile.transfer_codes.contains(it));
+        let code = code.map(|it| format!("its code or element `{it}` is not known"));
         entry.contradiction.map(str::to_owned).or(code)
     }
 
@@ -148,18 +161,21 @@ impl<'a> Rules<'a> {
             return Ruling::unlisted();
         }
         let is_credit = (entry.amount > 0) != entry.is_return;
-        let Evidence { proven, named, possible, common, confirmed, has_fragment } =
+        let Evidence { proven, named, possible, common, confirmed, has_fragment, is_shared } =
             self.evidence(entry, is_credit);
         let is_own_text = entry.is_verbatim || entry.nature == Nature::Charge && !is_credit;
         let is_whole = entry.is_verbatim || possible.is_subset(&named);
+        let weakness = if is_shared {
+            "its counterparty may act for others too"
+        } else {
+            "only its text names the account"
+        };
         let (account, objection) = match (only(&proven), only(&named)) {
             _ if proven.is_empty() && named.is_empty() => return self.fallback(entry, is_credit),
             (Some(it), _) if common.is_none_or(|all| all.contains(&it)) => (it, None),
-            (None, Some(it)) if proven.is_empty() && is_whole => (
-                it,
-                (!is_own_text && confirmed != Some(it))
-                    .then_some("only its text names the account"),
-            ),
+            (None, Some(it)) if proven.is_empty() && is_whole => {
+                (it, (!is_own_text && confirmed != Some(it)).then_some(weakness))
+            }
             (None, Some(it)) if proven.is_empty() && confirmed == Some(it) => {
                 (it, Some("the bank may have cut a longer word where a rule fits"))
             }
@@ -200,10 +216,10 @@ impl<'a> Rules<'a> {
                 references.extend(text.cloned());
             }
             if !whole.is_empty() {
-                found.named.extend(whole.iter().map(|it| it.0));
-                found.possible.extend(longer.iter().map(|it| it.0));
-                let all: BTreeSet<_> = whole.iter().chain(&longer).map(|it| it.0).collect();
-                found.common = Some(found.common.map_or_else(|| all.clone(), |it| &it & &all));
+                found.name(
+                    whole.iter().map(|it| it.0).collect(),
+                    longer.iter().map(|it| it.0).collect(),
+                );
             }
         }
         if is_credit {
@@ -224,18 +240,38 @@ impl<'a> Rules<'a> {
             found.proven.extend(begun.flat_map(|(_, accounts)| accounts));
         }
 
+        // Some banks give the addressed account as the entry's reference.
+        for it in entry.references().filter(|_| !side.by_virtual_account.is_empty()) {
+            if let Some(accounts) = side.by_virtual_account.get(&squeeze(it)) {
+                found.name(accounts.iter().copied().collect(), BTreeSet::new());
+            }
+        }
+        self.weigh_party(entry, is_credit, &mut found);
+        found
+    }
+
+    /// A counterparty's account proves only as long as nothing suggests that it pays for others too.
+    fn weigh_party(&self, entry: &Entry, is_credit: bool, found: &mut Evidence) {
+        let (side, party) = (self.side(is_credit), entry.party_account.as_str());
+        let is_addressed_elsewhere = is_credit
+            && !side.by_virtual_account.contains_key(&entry.own_account)
+            && self
+                .profile
+                .numbers()
+                .all(|it| are_other_accounts(&squeeze(it), &entry.own_account));
         let of_party = side.by_party.get(party).map_or(&[][..], Vec::as_slice);
         let (confirmed, paid) = if is_credit { self.senders.of(entry) } else { Default::default() };
         let vouched: BTreeSet<_> = of_party.iter().map(|it| it.0).chain(confirmed).collect();
-        found.confirmed =
-            only(&vouched).filter(|own| !entry.is_on_behalf && paid.iter().all(|it| it == own));
+        found.confirmed = only(&vouched).filter(|own| {
+            !entry.is_on_behalf && !is_addressed_elsewhere && paid.iter().all(|it| it == own)
+        });
+        found.is_shared = found.confirmed.is_none() && !vouched.is_empty();
         let outright = of_party.iter().filter(|(_, rule)| rule.text.is_none()).map(|it| it.0);
         if found.confirmed.is_some() {
             found.proven.extend(outright);
         } else if found.proven.is_empty() && found.named.is_empty() {
             found.named.extend(outright);
         }
-        found
     }
 
     fn fallback(&self, entry: &Entry, is_credit: bool) -> Ruling {

@@ -91,7 +91,7 @@ fn own_statements<'a>(
                 "{name} is for the account `{account}` in {currency}, not `{number}` in {ours}"
             );
             return Err(Failure::coded("INVALID_FIELD", cause).with_hint(
-                "if that is the same account, add it to `other_numbers` in the profile",
+                "if that is another form of the same number, add it to `other_numbers` in the profile",
             ));
         }
         own.iter().flat_map(|it| it.dates()).try_for_each(|date| mirror.check_date(name, date))?;

@@ -13,6 +13,7 @@ use crate::mirror::{Mirror, each};
 use crate::payouts::{Milestone, Progress, Standing, is_of_our_form};
 use crate::register::Unknown;
 use crate::statement::Statement;
+use crate::text::are_other_accounts;
 
 /// What a status report could not be acted on for.
 #[derive(Default)]
@@ -125,7 +126,8 @@ fn verdicts<'a>(
 ) -> BTreeMap<String, (Standing, &'a Status, Verdict)> {
     let (mut work, mut rest) =
         (BTreeMap::<_, (Standing, &Status, Verdict)>::new(), (order, order.verdict()));
-    let is_whole = count.is_none_or(|it| it == members.len())
+    let is_whole = order.is_about(&order.reference)
+        && count.is_none_or(|it| it == members.len())
         && order.may_have_amount(members.iter().map(Standing::amount).sum(), mirror.currency);
     if rest.1 != Verdict::Pending && !is_whole {
         rest.1 = Verdict::CONTRADICTED;
@@ -140,7 +142,11 @@ fn verdicts<'a>(
         }
         let Ok([it]) = <[Standing; 1]>::try_from(payouts) else { continue };
         let is_plain = status.may_have_amount(it.amount(), mirror.currency)
-            && (members.is_empty() || it.payout.order == order.reference)
+            && (verdict == Verdict::Pending || status.is_about(&it.payout.order))
+            && it
+                .payee
+                .as_ref()
+                .is_none_or(|payee| !are_other_accounts(&status.account, &payee.account))
             && work.get(it.reference()).is_none_or(|(.., earlier)| *earlier == verdict);
         work.insert(
             it.reference().to_owned(),

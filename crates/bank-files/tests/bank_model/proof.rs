@@ -126,6 +126,47 @@ fn a_rule_proves_by_an_account_or_by_a_reference_of_ones_own() {
 }
 
 #[test]
+fn a_senders_account_proves_nothing_beside_a_third_party_or_another_addressee() {
+    let sender = "<RltdPties><DbtrAcct><Id><IBAN>DE02</IBAN></Id></DbtrAcct></RltdPties><RmtInf>";
+    let wire = invoice("CRDT", "", "").replace("<RmtInf>", sender);
+    for (from, to, expected) in [
+        (
+            "</RltdPties>",
+            "<UltmtDbtr><Id><OrgId><Othr><Id>7</Id></Othr></OrgId></Id></UltmtDbtr></RltdPties>",
+            "proposed",
+        ),
+        (
+            "</RltdPties>",
+            "<CdtrAcct><Id><IBAN>V2002</IBAN></Id></CdtrAcct></RltdPties>",
+            "proposed",
+        ),
+        ("<Ntry>", "<Ntry><NtryRef>V1001</NtryRef>", "ambiguous"),
+    ] {
+        let mut account = with_rules(
+            "{virtual_account = 'V1001', account = 'acc_c-7'}, {counterparty = 'DE02', account = 'acc_c-10'}",
+        );
+        account.read_camt(Some(60), &[wire.replace(from, to)], &[expected]);
+    }
+}
+
+#[test]
+fn only_its_own_orders_rejection_releases_a_payout_and_its_debit_is_then_proposed() {
+    let mut account = Account::new();
+    let order = account.pay("a,7", false).remove(0);
+    let report = about_payment(
+        &order,
+        "PART",
+        "@<TxSts>RJCT</TxSts><StsRsnInf><Rsn><Cd>AC01</Cd></Rsn></StsRsnInf>",
+    );
+    let findings =
+        account.read(&report.replace(values(&order, "<MsgId>")[0], "OTHER"), &["different"]);
+    assert!(account.memory.settle(id(&findings[0]), &[], None));
+    let debit = account.statement(10, &[(-7, &format!("NTRF{}", id(&findings[0])), "")]);
+    account.accept(&debit, &[]);
+    assert_eq!(account.booked(), "seller -7");
+}
+
+#[test]
 fn what_is_not_understood_is_not_booked() {
     let mut account = with_rules("{text = 'other', account = 'acc_c-7'}");
     let entries = [
@@ -149,6 +190,17 @@ fn what_is_not_understood_is_not_booked() {
     for (from, to, expected) in [
         ("<SubFmlyCd>", "<SubFmlyCd>ZZZZ", &["proposed"][..]),
         ("<Fmly>", "<Fmly><Cd>ICDT</Cd>", &["proposed"]),
+        ("<RmtInf>", "<RltdRmtInf><RmtId>1</RmtId></RltdRmtInf><RmtInf>", &["proposed"]),
+        (
+            "<RmtInf>",
+            "<RltdPties><UltmtCdtr><Nm>C-88</Nm></UltmtCdtr></RltdPties><RmtInf>",
+            &["ambiguous"],
+        ),
+        (
+            "</RmtInf>",
+            "<Strd><CdtrRefInf><Ref>1</Ref></CdtrRefInf></Strd><Strd><RfrdDocInf><Nb>2</Nb></RfrdDocInf></Strd></RmtInf>",
+            &["proposed"],
+        ),
         ("</Domn>", "</Domn><Prtry><Cd>NTRF+189</Cd></Prtry>", &["only_at_bank"]),
         (
             "<NtryDtls>",

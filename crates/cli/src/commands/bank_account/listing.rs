@@ -134,8 +134,8 @@ struct EntryJson<'a> {
     counterparty: &'a str,
     text: &'a str,
     is_return: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    unknown_code: Option<&'a str>,
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    unknown: &'a [String],
     parts: EntriesJson<'a>,
 }
 
@@ -150,7 +150,7 @@ impl Serialize for EntriesJson<'_> {
             counterparty: &it.party_account,
             text: &it.text,
             is_return: it.is_return,
-            unknown_code: it.unknown_code.as_deref(),
+            unknown: &it.unknown,
             parts: EntriesJson(&it.parts),
         }))
     }

@@ -58,8 +58,10 @@ fn the_statement_has_the_last_word() {
         entry(2, -7, references[3], ""),
     ];
     let debits = camt053(100, &debits);
-    tenant.reconcile(&[&debits], &["not_booked"; 3]);
+    let listed = tenant.reconcile(&[&debits], &["proposed", "not_booked", "not_booked"]);
     tenant.0.json("account unfreeze acc_far --authority judicial");
+    let list = listed["proposals"].as_str().unwrap();
+    tenant.0.run(&format!("{} --accept {list}", tenant.reconciling(&[&debits])));
     tenant.reconcile(&[&debits, &mt940(28, &returned)], &[]);
 
     let late = pain002(orders[2], Some(references[2]), "RJCT", "AC04");
