@@ -25,7 +25,7 @@ pub(super) enum Place {
     Inside(Range<usize>),
     /// The balances allow both.
     Either,
-    /// So do they here, but the bank has numbered the two statements apart.
+    /// The balances, days and numbers of the two statements disagree.
     Disputed,
     /// The balances do not meet, or there are none.
     Unknown,
@@ -109,6 +109,7 @@ impl<'a> Chain<'a> {
         let all = 0..self.new.steps.len();
         match (with_it.count(), overlaps) {
             (1, [only]) => Place::Inside(only.new.clone()),
+            _ if is_within && self.linked.contains(&stretch) => Place::Disputed,
             _ if is_within => Place::Inside(all),
             (_, []) => Place::Unknown,
             (0, _) => {

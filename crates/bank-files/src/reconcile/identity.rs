@@ -250,7 +250,7 @@ impl<'a> Pairing<'a> {
         let (exact, vague): (Vec<_>, Vec<_>) = self
             .sought
             .iter()
-            .partition(|(it, place)| is_exact(&it.looks) && !matches!(place, Place::Inside(_)));
+            .partition(|(it, place)| is_exact(&it.looks) && *place == Place::Unknown);
         let mut by_reference = HashMap::<_, Vec<_>>::new();
         exact.iter().for_each(|it| by_reference.entry(it.0.looks.reference).or_default().push(*it));
         let fate = |(at, line): (usize, &Line<'_>)| {
@@ -411,6 +411,17 @@ fn is_rival(movement: &Movement, place: &Place, line: &Line<'_>) -> bool {
         Place::Inside(_) => {
             amount == movement.amount || is_near && amount.signum() == movement.amount.signum()
         }
-        _ => is_near && line.looks.may_overlap(amount, &movement.looks, movement.amount),
+        Place::Unknown => {
+            is_near && line.looks.may_overlap(amount, &movement.looks, movement.amount)
+        }
+        // The bank may have cut the sender's reference, so another one proves nothing.
+        _ => {
+            is_near
+                && Looks { is_exact: false, ..line.looks }.may_overlap(
+                    amount,
+                    &movement.looks,
+                    movement.amount,
+                )
+        }
     }
 }
