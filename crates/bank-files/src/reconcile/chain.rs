@@ -109,7 +109,7 @@ impl<'a> Chain<'a> {
         let all = 0..self.new.steps.len();
         match (with_it.count(), overlaps) {
             (1, [only]) => Place::Inside(only.new.clone()),
-            _ if is_within && self.linked.contains(&stretch) => Place::Disputed,
+            (0, _) if is_within && old.is_numbered_apart(self.new) => Place::Disputed,
             _ if is_within => Place::Inside(all),
             (_, []) => Place::Unknown,
             (0, _) => {
