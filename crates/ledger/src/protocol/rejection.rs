@@ -282,7 +282,7 @@ generate::rejections! {
         #[action("Unbind a card first. An account can have at most 16 cards, and remembers at most 64 as another person's.")]
         TooManyCards,
         #[code("RISK_DENIED", 51, PRECONDITION)]
-        #[error("the risk check denied the request")]
+        #[error("the risk engine denied the request")]
         #[action("Ask your risk team for the reason. The denial is final for this idempotency key; use a new key if the payment is approved later.")]
         RiskDenied,
         #[code("PASSWORD_WRONG", 52, PRECONDITION)]

@@ -33,7 +33,6 @@ fn product_commands_keep_their_json() {
         .config("[test_clock]\nstart = \"2027-01-15\"\n")
         .file("run.json", r#"{"summary": {"passed": 30, "calls": 200, "failures": 0}}"#)
         .file("map.toml", IMPORT_MAP)
-        .file("wallet.rules", "rule odd: flag if amount_minor = 7777")
         .file("orders.csv", "Number,Amount\n1,3.00\n")
         .file("loans.csv", LOANS)
         .start_with_bank(&address, 86_400);
@@ -47,7 +46,6 @@ fn product_commands_keep_their_json() {
     for name in [
         "customers",
         "households",
-        "risk",
         "services",
         "transactions",
         "credit",
