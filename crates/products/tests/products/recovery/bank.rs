@@ -52,7 +52,8 @@ impl Row {
     }
 
     fn word(&self, now: Time) -> Word {
-        match (now < self.decided_at, self.is_paid) {
+        // One cluster's clock may be a little ahead of another's.
+        match (self.is_slow() && now < self.decided_at, self.is_paid) {
             (true, _) => Word::Processing,
             (false, true) => Word::Paid,
             (false, false) => Word::Declined,

@@ -227,11 +227,7 @@ impl History {
         });
         let agrees = |side: usize| (paid[side] - left[side]..=paid[side]).contains(&booked[side]);
         ensure(agrees(0) && agrees(1), || {
-            let order =
-                |row: &Row| live.order(row.order()).map(|it| repayment::Body::of(&it).progress);
-            let rows =
-                banks.rows.iter().map(|it| (it.call.amount.minor(), it.is_paid, it.at, order(it)));
-            format!("the books have {booked:?}, and the banks {paid:?}: {:?}", Vec::from_iter(rows))
+            format!("the books have {booked:?}, and the banks {paid:?}")
         })
     }
 
