@@ -30,6 +30,7 @@ parser.add_argument("secret", type=Path)
 parser.add_argument("port", type=int, nargs="?", default=7300)
 parser.add_argument("--files-at-once", action="store_true", help="serve a day's file before 10:00 on the next day")
 parser.add_argument("--create", action="store_true", help="create an empty table, and exit")
+parser.add_argument("--window-s", type=int, default=86_400, help="with --create: the bank's `window_s` in the topology (the longest, 86400)")
 options = parser.parse_args()
 secret: bytes = options.secret.read_bytes().strip()
 
@@ -101,11 +102,13 @@ bank = Bank()
 if options.create:
     # A bank that has paid already had an earlier table, whose payments this one lacks.
     complete_since_ms = now_ms() if bank.statement(0, now_ms()) else 0
+    # A request that is valid until then may repeat one of those.
+    doubtful_until_ms = complete_since_ms and complete_since_ms + (options.window_s + CLOCK_SKEW_S_MAX) * 1_000
     database.executescript(f"""
         CREATE TABLE payments (id INTEGER PRIMARY KEY AUTOINCREMENT, reference UNIQUE, card, amount_minor, currency, is_debit,
                                valid_until_ms, cluster, epoch, note, status);
         CREATE TABLE restores (cluster, restore, epoch, fences_unnamed, PRIMARY KEY (cluster, restore));
-        CREATE TABLE complete AS SELECT {complete_since_ms} AS since_ms;
+        CREATE TABLE complete AS SELECT {complete_since_ms} AS since_ms, {doubtful_until_ms} AS doubtful_until_ms;
         -- The bank must not get an earlier table's numbers again.
         INSERT INTO sqlite_sequence VALUES ('payments', {complete_since_ms});
     """)
@@ -149,6 +152,8 @@ def pay(payment: Json, origin: Json) -> Reply:
     with database_lock, database:
         if is_fenced(origin["cluster"], origin["epoch"]):
             return FENCED
+        if database.execute("SELECT 1 FROM complete WHERE doubtful_until_ms >= ?", (payment["valid_until_ms"],)).fetchone():
+            return 503, "a lost table may have had this payment, so its outcome is unknown\n"
         stored = database.execute("""INSERT OR IGNORE INTO payments VALUES (NULL, :reference, :card, :amount_minor, :currency,
             :is_debit, :valid_until_ms, :cluster, :epoch, :note, 'PROCESSING') RETURNING id""", payment).fetchall()
     # Only the request that has stored the row calls the bank.

@@ -295,7 +295,9 @@ fn continue_on_the_same_day(release: Release, source: Source) {
         fixture.manifest.recording.assert_same_reads(&deployment.api);
         return;
     }
-    if !deployment.is_restored {
+    if deployment.is_restored {
+        fixture.manifest.recording.expect_restore();
+    } else {
         assert_unchanged(&deployment, &fixture);
         deployment.raise_to_newest_level();
     }

@@ -207,6 +207,8 @@ fn the_example_passes_and_a_file_that_is_not_due_is_not_called_passed() {
         .output()
         .unwrap();
     assert!(String::from_utf8_lossy(&started.stderr).contains("adapter.db is missing"));
+    let (code, rows) = Adapter::start(&home, EXAMPLE, AT_ONCE).check();
+    assert!(code == 1 && rows[0]["detail"].as_str().unwrap().contains("a lost table"), "{rows:?}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! What a raise changes in the recorded reads. All others must stay as they are.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::api::{Api, eventually};
 use super::fixture::Fixture;
@@ -33,6 +33,17 @@ impl Fixture {
 }
 
 impl Recording {
+    /// A restore ends the sessions, and leaves the keys of merchants and devices unconfirmed.
+    pub(super) fn expect_restore(&mut self) {
+        for read in &mut self.reads {
+            for list in ["credentials", "device_keys"] {
+                let Some(Value::Array(all)) = read.answer.get_mut(list) else { continue };
+                all.retain(|one| one["kind"] != "customer_session");
+                all.iter_mut().for_each(|key| key["needs_confirmation"] = json!(true));
+            }
+        }
+    }
+
     /// Checks that each round's account of this label has gained one event, and records it. Returns the accounts.
     fn expect_event(&mut self, api: &Api, label: &str, kind: &str) -> Vec<String> {
         let accounts: Vec<_> = self.rounds.iter().map(|round| round.names[label].clone()).collect();

@@ -40,13 +40,26 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
     round.watch(&payments_of(&wallet));
 }
 
-/// The key pays until it is revoked, and the list finds the old payment beside the new one.
+/// The key pays until it is revoked, after a restore once it is confirmed, and the list finds the old payment beside the new one.
 pub(super) fn finish(round: &StoredRound<'_>) {
     let (api, accounts) = (round.api(), ["signing wallet", "kiosk"].map(|it| round.name(it)));
     let name = round.name("device key").to_owned();
     let phone = Phone { name, ..Phone::with_private_key(round.name("private key")) };
     let write = round.call("kiosk", ":set-metadata", json!({ "metadata": { "open": "yes" } }));
     let pay = |key: &str| api.send(&payment(&phone, time(&write["post_time"]), key, accounts));
+    if round.deployment.is_restored {
+        assert_eq!(pay("signed").answer["code"], "DEVICE_KEY_NOT_FOUND");
+        let (path, body) =
+            (format!("{}/password:check", accounts[0]), json!({ "password": PASSWORD }));
+        let signature = phone.header_at(
+            time(&write["post_time"]),
+            &format!("/v1/{path}"),
+            "confirm",
+            &body.to_string(),
+        );
+        api.send(&Request { signature: Some(signature), ..Request::post(&path, "confirm", body) })
+            .success();
+    }
     pay("signed").success();
     round.await_gain("kiosk", PRICE);
     assert_eq!(api.get(&payments_of(accounts[0]))["data"].as_array().unwrap().len(), 2);

@@ -31,9 +31,11 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
 }
 
 pub(super) fn finish(round: &StoredRound<'_>) {
-    assert_eq!(status(round, "session", "signed-in wallet"), 200);
-    assert_eq!(status(round, "session", "shop with a key"), 403);
-    round.call("name of the session", ":revoke", json!({}));
+    if !round.deployment.is_restored {
+        assert_eq!(status(round, "session", "signed-in wallet"), 200);
+        assert_eq!(status(round, "session", "shop with a key"), 403);
+        round.call("name of the session", ":revoke", json!({}));
+    }
     expire(round);
 }
 
