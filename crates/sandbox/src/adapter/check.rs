@@ -136,6 +136,9 @@ impl Status {
             reference: Option<String>,
             status: Status,
         }
+        if !matches!(response.status, 200 | 404 | 409) {
+            return Err(response.fault("expected the payment's status"));
+        }
         let answer: Answer = response.parse()?;
         let codes: &[u16] = match answer.status {
             Self::Fenced => &[409],
