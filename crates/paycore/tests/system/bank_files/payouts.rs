@@ -43,11 +43,11 @@ fn the_statement_has_the_last_word() {
     let [references, holds, orders] =
         ["reference", "hold", "order"].map(|it| column(&report["payouts"], it));
 
-    // A notified debit posts its hold. A notified return reaches the payer.
+    // A notified debit posts its hold. The return could be in the wire of the day before, so it waits.
     tenant.reconcile(&[&camt054(&[entry(2, -10, references[0], "")])], &[]);
     let returned = [entry(3, 10, references[0], "Return")];
     tenant.reconcile(&[&camt054(&returned)], &[]);
-    assert_eq!(tenant.balance("acc_far"), [100, 62]);
+    assert_eq!(tenant.balance("acc_far"), [90, 62]);
 
     tenant.0.json(&format!("hold void {}", holds[1]));
     tenant.0.json("account freeze acc_far --scope debit --authority judicial");
