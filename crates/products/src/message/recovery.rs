@@ -12,6 +12,8 @@ pub(crate) enum ToPayment {
     LostRefund(Amount),
     /// Answers [`Self::LostRefund`] with the part that the wallet has received, in minor units.
     RefundInWallet(u64),
+    /// As [`Self::LostRefund`], of a payment that its payee had refused.
+    LostReturn(Amount),
 }
 
 impl ToPayment {

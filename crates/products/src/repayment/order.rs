@@ -484,10 +484,15 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
         Trigger::Spent { note: _, refused } => {
             let body = Body::of(order);
             let waits = refused.and_then(|why| orphans::await_payee(&body, why, now));
-            Ok(waits.unwrap_or_else(|| paid(body, refused.is_none(), now)))
+            // A refused payment spends only to cover its lost refunds.
+            let has_it = refused.is_none() && !body.is_refused();
+            Ok(waits.unwrap_or_else(|| paid(body, has_it, now)))
         }
         Trigger::Refused(why) => {
-            let body = Body::of(order);
+            let mut body = Body::of(order);
+            if body.is_refused() {
+                body.recovery.drop_claims(u64::MAX);
+            }
             if let Some(step) = orphans::await_payee(&body, why, now) {
                 return Ok(step);
             }

@@ -46,7 +46,7 @@ pub(super) struct Recovery {
     pub(super) at: Time,
     /// Whether it [waits](orphans) for something that was lost too, or has done so for its payee.
     pub(super) is_orphan: bool,
-    /// What lost refunds have taken of a payment that did not reach its payee, in minor units.
+    /// The sum of its lost refunds, in minor units.
     returned: u64,
     /// Whether money that the payee refuses must not go back to the card.
     keeps_money: bool,
@@ -131,10 +131,14 @@ impl Body {
     /// What has stayed in the wallet of a card payment that its payee has refused.
     #[must_use]
     pub fn kept(&self) -> Option<Amount> {
-        let is_refused =
-            self.terms.kind == Kind::Payment && self.course?.state() == State::Refunded;
         let rest = self.terms.amount.minor().saturating_sub(self.recovery.returned);
-        Amount::from_minor(rest).ok().filter(|_| is_refused)
+        Amount::from_minor(rest).ok().filter(|_| self.is_refused())
+    }
+
+    /// Whether it is a card payment that has not reached its payee, and never will.
+    pub(super) fn is_refused(&self) -> bool {
+        self.terms.kind == Kind::Payment
+            && self.course.is_some_and(|course| course.state() == State::Refunded)
     }
 
     /// The tenant of that wallet.
@@ -212,8 +216,9 @@ fn begin(order: &Order, mut body: Body, booking: Booking, present: Present<'_>) 
             let made_at = booking.made_at.unwrap_or(present.now);
             Effect::Send(line, Message::Recover { note, made_at }.encode())
         }
-        Some((payment, _)) if body.terms.kind == Kind::Refund => {
-            ToPayment::LostRefund(body.terms.amount).to(payment)
+        Some((payment, note)) if body.terms.kind == Kind::Refund => {
+            let lost = if note.is_empty() { ToPayment::LostRefund } else { ToPayment::LostReturn };
+            lost(body.terms.amount).to(payment)
         }
         Some(_) | None => ToPayment::Continue.to(order.id),
     };
@@ -263,6 +268,13 @@ pub(super) fn receive(
         ToPayment::RefundInWallet(minor) if is_starting => start(order, body, minor, present),
         ToPayment::Continue => apply_word(order, body, present),
         ToPayment::LostRefund(amount) => Ok(note_lost_refund(order, body, from, amount)),
+        ToPayment::LostReturn(amount) => {
+            // Its payer was told that it had failed, so it must not wait for its payee.
+            if let Some(course) = body.course.and_then(Course::paying) {
+                body.course = Some(course.paid(false));
+            }
+            Ok(note_lost_refund(order, body, from, amount))
+        }
         ToPayment::RefundInWallet(_) => Err(Rejection::InvalidCommand),
     }
 }
@@ -387,6 +399,10 @@ pub(super) fn on_deadline(order: &Order, body: &Body, present: Present<'_>) -> O
     if must_wait {
         return Some(Step::wait(next_look(directory, now)));
     }
+    // No merchant will repeat the refunds of a payment that it has not had, so the wallet covers them.
+    if body.is_refused() && order.balance == 0 && !body.recovery.claims.is_empty() {
+        return pay_claim(body, u64::MAX, present);
+    }
     // A service order takes only the payment that it has asked for, and will ask the wallet. Its refunds still go to the card.
     let is_for_service = || payee.and_then(OrderId::of_payee).is_some_and(is_service_order);
     let is_kept = body.recovery.is_lost && order.balance == 0 && is_for_service();
@@ -409,16 +425,10 @@ pub(super) fn return_shortfall(order: &Order, body: &Body, present: Present<'_>)
 /// Counts a refund that has reached the card as handled, and tells it how much of it the wallet has.
 fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amount) -> Step {
     body.recovery.keeps_money = true;
-    if body.recovery.is_orphan {
-        // Its payee may never come, and would have given this back.
-        body.course = body.course.map(|it| if it.paying().is_some() { it.paid(false) } else { it });
-    }
-    // A payment may not have heard its bank yet.
+    // A payment may not have heard its bank yet, or may still wait for its payee.
     let has_payee =
         body.course.is_none_or(|it| !matches!(it.state(), State::Refunded | State::NotFunded));
-    if !has_payee {
-        body.recovery.returned = body.recovery.returned.saturating_add(amount.minor());
-    }
+    body.recovery.returned = body.recovery.returned.saturating_add(amount.minor());
     let in_wallet = if has_payee { body.refunds.handle(amount.minor()) } else { amount.minor() };
     if let Ok(rest) = Amount::from_minor(amount.minor().saturating_sub(in_wallet))
         && body.recovery.claims.len() < CLAIMS_MAX

@@ -108,7 +108,7 @@ fn forward(id: OrderId, payment: &Terms, amount: Amount, present: Present<'_>) -
     let closed =
         present.account(account).filter(|it| it.closed && present.has(Feature::LateRefunds));
     let Some((wallet, card)) = closed.zip(payment.from.as_ref()) else {
-        return card_refund(id, payment, Draw { payer: account, amount }, present);
+        return card_refund(id, payment, Draw { payer: account, amount }, false, present);
     };
     let mut message = Vec::new();
     codec::put_hot(&(amount, card), &mut message);
@@ -147,15 +147,24 @@ pub(super) fn return_to_card(
         let (receiver, amount) = (body.terms.account, balance.amount);
         Effect::Post(Movement::refund([Payout { receiver, amount }]))
     } else {
-        card_refund(id, &body.terms, balance, present)
+        card_refund(id, &body.terms, balance, true, present)
     };
     body.step(present.now).with(refund).with(tell_customer(body, false)).end()
 }
 
-/// The order that sends money back to the card of a payment.
-fn card_refund(id: OrderId, payment: &Terms, paid: Draw, present: Present<'_>) -> Effect {
-    let terms =
-        Terms::refund(id, payment.account, payment.from.clone(), paid.amount, present).encode();
+/// The order that sends money back to the card of a payment. Its note says if the payee has refused that, for a recovery.
+fn card_refund(
+    id: OrderId,
+    payment: &Terms,
+    paid: Draw,
+    is_refused: bool,
+    present: Present<'_>,
+) -> Effect {
+    let mut terms = Terms::refund(id, payment.account, payment.from.clone(), paid.amount, present);
+    if let Some((_, note)) = &mut terms.counted {
+        note.extend(is_refused.then_some(1_u8));
+    }
+    let terms = terms.encode();
     Effect::Make(Making { kind: AccountKind::Repayment.into(), terms, paid: Some(paid) })
 }
 

@@ -134,9 +134,12 @@ impl Bank {
         let Self { bank, recovered, without_note, in_suspense, .. } = self;
         let state = if self.open { paint.good("cards are open") } else { paint.bad("cards wait") };
         let lost = recovered.saturating_add(*without_note);
-        let mut lines = vec![format!(
-            "{bank}: {state} · {lost} lost payments · {without_note} of them without a note · {in_suspense} in suspense"
-        )];
+        let found = if self.was_unbooked {
+            format!("{lost} lost payments · {without_note} of them without a note")
+        } else {
+            "nothing left to book".to_owned()
+        };
+        let mut lines = vec![format!("{bank}: {state} · {found} · {in_suspense} in suspense")];
         lines.extend(self.cases.iter().map(|case| format!("  {}", case.line())));
         lines.extend(self.stranded.iter().map(Stranded::line));
         lines.extend(self.unbookable.iter().map(|why| format!("  cannot be booked: {why}")));

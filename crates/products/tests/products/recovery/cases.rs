@@ -249,6 +249,20 @@ fn a_payment_waits_for_its_charge_and_pays_it_when_its_call_is_repeated() {
 }
 
 #[test]
+fn a_lost_charge_with_a_refund_is_as_it_was_once_its_calls_are_repeated() {
+    let mut town = Town::new(LEVEL_MAX);
+    let sent = town.new_call(Call::PaymentOfCharge, LOST);
+    let calls = |town: &mut Town| {
+        let paid = town.send(&sent);
+        town.refund(LOST, 5_000);
+        (paid, town.gain(SHOPPER), town.banks.rows.len(), town.suspense())
+    };
+    let before = town.lose(calls);
+    town.recover();
+    assert_eq!(calls(&mut town), before);
+}
+
+#[test]
 fn a_payment_whose_charge_never_returns_stays_in_the_wallet_less_its_refunds() {
     for refunded in [0, 5_000, AMOUNT] {
         let mut town = Town::new(LEVEL_MAX);
