@@ -48,6 +48,8 @@ pub(super) const SECTIONS: &[(&str, &str, Subjects)] = &[
     ("credit_activities", "ListCreditActivities", LINES),
     ("credit_cases", "ListCreditCases", LINES),
     ("credit_marks", "ListCreditMarks", LINES),
+    ("fraud_reports", "ListFraudReports", Wallet),
+    ("risk_findings", "ListRiskFindings", Wallet),
 ];
 
 /// The errors which say that the wallet has no such record. Any other fails the download.
@@ -60,7 +62,7 @@ pub(super) fn route(method: &str) -> &'static Route {
 
 /// The field of a read's request that takes its subject.
 pub(super) fn subject_field(route: &Route) -> &'static str {
-    let mut fields = ["account", "parent", "name", "charge"].into_iter();
+    let mut fields = ["account", "parent", "name", "charge", "payer_account"].into_iter();
     let field = fields.find(|field| route.method.input().get_field_by_name(field).is_some());
     field.expect("a test finds the field of every section")
 }
@@ -106,6 +108,7 @@ mod tests {
         A merchant's: FindCharge FindRefund FindServiceOrder GetPendingBalance GetMerchantFee GetEndpoint GetEndpointSecret
         A merchant's: GetService FindService ListServices ListAbnormalOrders
         The tenant's: GetTenantEndpoint GetTenantEndpointSecret GetWalletDefaults GetClosedPeriod ListAssets GetPortfolio GetTrialBalance
+        The tenant's: GetRiskRules CountRiskFindings
         The operator's: GetClock GetCluster GetDirectory GetTable GetFaults ListOverdraftCaps ListSuspense ListSeals ExportBooks
         It records what staff did, and the effects are events: ListAuditRecords
     ";

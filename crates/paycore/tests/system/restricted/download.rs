@@ -16,6 +16,9 @@ given $line = as $operator $me/credit-lines {"product": "pay-later", "limit": ¥
 given $charge = charges {"merchant_account": "$shop", "amount": ¥2}
 given $me/authorizations {"method": "face", "payments": [{"payee": "$shop", "amount": ¥900, "credit_line": "$line"}, {"payee": "$charge", "amount": ¥2}, {"payee": "$debit", "amount": ¥4}]}
 given $charge:pay {"payer_account": "$me", "amount": ¥2}
+given $me/authorizations {"method": "face", "payments": [{"payee": "$friend", "amount": ¥3}]}
+given $fraud/transfer = $me:pay {"payee": "$friend", "amount": ¥3}
+given $me/fraud-reports:request {"transfer": "$fraud"}
 given $debit:withdraw {"amount": ¥4}
 given $line:pay {"payee": "$shop", "amount": ¥900}
 given $line:convert {"amount": ¥300, "instalments": {"periods": 3}, "password": "$password"}
@@ -53,7 +56,10 @@ fn the_file_has_every_page_and_only_what_the_caller_may_see() {
             assert_eq!(rows(section).len(), 1, "{section}");
         }
         assert!(text.contains("2025550142"), "the handle is missing");
-        assert_eq!(file.get("charges").is_some(), is_internal);
+        assert_eq!(rows("fraud_reports").len(), 1);
+        for section in ["charges", "risk_findings"] {
+            assert_eq!(file.get(section).is_some(), is_internal, "{section}");
+        }
         for section in ["postings", "events"] {
             let gifts = rows(section).iter().filter(|row| row.to_string().contains("gift"));
             assert_eq!(gifts.count(), GIFTS, "{section}");
