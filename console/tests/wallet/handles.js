@@ -11,7 +11,7 @@ test('Wallet handles: pay everything to a phone number, then close the wallet an
     const find = (text) => phone.fill({ 'Phone number': text }).then(() => phone.tap('Continue'));
     await phone.sees('Others can pay you at lin');
     await phone.tap('Home', 'Transfer');
-    for (const [text, error] of [['202*', 'Enter a whole phone number'], ['@Lin', 'your own wallet'], ['202 555 0143', 'Nobody has this']]) {
+    for (const [text, error] of [['202*', 'Enter a whole phone number'], ['@Lin', 'your own wallet'], ['+1 202 555 0143', 'Nobody has this']]) {
       await find(text);
       await phone.sees(error);
     }

@@ -72,6 +72,6 @@ export async function findPayee(typed: string): Promise<Payee> {
     return await (id.startsWith('acc_') ? get<Payee>(`${nameOf('accounts', id)}/payee`) : post<Payee>('payees:find', { handle: typed }));
   } catch (error) {
     if (!(error instanceof Problem && error.fields.length)) throw error;
-    throw new Mistake(t('Enter a whole phone number, handle or account id.', '请输入完整的手机号、用户名或账号。'));
+    throw new Mistake(t('Enter a whole phone number with its country code, a handle or an account id.', '请输入带国家代码的完整手机号、用户名或账号。'));
   }
 }

@@ -15,7 +15,7 @@ use ledger::{
 use sha2::{Digest, Sha256};
 
 /// What [`Handle::parse`] accepts, for error messages.
-pub const HANDLE_FORMS: &str = "a phone number of 5 to 15 digits, with or without `+`; or 3 to 32 \
+pub const HANDLE_FORMS: &str = "a phone number of `+` and 5 to 15 digits; or 3 to 32 \
     ASCII letters, digits, `.`, `_` or `-` that start with a letter and not with `acc_`";
 
 /// A phone number without separators, or a name in lower case.

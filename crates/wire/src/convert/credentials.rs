@@ -137,13 +137,6 @@ impl AccessChange {
             Some("") => None,
             Some(text) => Some(handle(text)?),
         };
-        // Otherwise the two forms of one number could lead to two wallets.
-        if new.as_ref().is_some_and(Handle::lacks_country_code) {
-            return Err(Refusal::field(
-                "handle",
-                "has no country code; start it with one, such as +86",
-            ));
-        }
         Ok(Self { account, action: AccessAction::SetHandle(new), key, tenant })
     }
 
@@ -203,8 +196,17 @@ pub fn wallet_route(route: &str) -> Result<&str, Refusal> {
 
 /// Reads a phone number or handle. The error omits the value, which is personal.
 pub fn handle(text: &str) -> Result<Handle, Refusal> {
-    Handle::parse(text)
-        .ok_or_else(|| Refusal::field("handle", format!("is malformed; expected {HANDLE_FORMS}")))
+    let handle = Handle::parse(text).ok_or_else(|| {
+        Refusal::field("handle", format!("is malformed; expected {HANDLE_FORMS}"))
+    })?;
+    // Otherwise the two forms of one number could lead to two wallets.
+    if handle.lacks_country_code() {
+        return Err(Refusal::field(
+            "handle",
+            "has no country code; start it with one, such as +86",
+        ));
+    }
+    Ok(handle)
 }
 
 /// Reads one line of text. Bidirectional control characters are refused, because they could

@@ -111,7 +111,7 @@ impl<'a> Checks<'a> {
     fn paid_again(&self, PaidAgain { index, earlier }: PaidAgain) -> Status {
         let amount = self.shown(earlier.amount.minor());
         let remedy = if self.asked.whole_batch {
-            "keep that row as it was; to pay more, add a second row"
+            "restore that row or leave this one out; to pay more, add a second row, or use another batch"
         } else {
             "use that id, or set allow_repeats for a second payment"
         };

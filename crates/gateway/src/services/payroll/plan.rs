@@ -44,7 +44,7 @@ pub(super) struct PaidAgain {
 }
 
 impl Plan {
-    /// Only a whole batch shows that a row under a new id is an earlier one. In a part, it may be a second payment.
+    /// A new id may be an earlier row or a second payment, so it matches nothing. In a whole batch, a rejected row matches its replacement.
     pub(super) fn new(
         rows: &[PayrollRow],
         earlier: &[PayrollRow],
@@ -66,8 +66,9 @@ impl Plan {
             Some(others.remove(index).key)
         };
         let same: Vec<_> = rows.iter().map(|row| take(row, false)).collect();
+        let mut replaced = |row: &PayrollRow| take(row, is_whole && replies.contains_key(&row.key));
         let matches: Vec<_> =
-            rows.iter().zip(same).map(|(row, same)| same.or_else(|| take(row, is_whole))).collect();
+            rows.iter().zip(same).map(|(row, same)| same.or_else(|| replaced(row))).collect();
 
         let by_key: BTreeMap<Key, &PayrollRow> = earlier.iter().map(|row| (row.key, row)).collect();
         let mut plan = Self::default();

@@ -17,18 +17,17 @@ fn a_batch_pays_no_account_again_and_never_more_than_its_total() {
     let home = Workspace::start();
     home.open_accounts();
     home.json(&payroll(&home, "01,acc_a,30\n02,acc_b,20", 50));
-    for rows in ["1,acc_a,30\n2,acc_b,20", "01,acc_b,20\n02,acc_a,30"] {
-        let report = home.json(&payroll(&home, rows, 50));
-        assert_eq!(home.balances(), [3_000, 2_000, 0]);
-        assert_eq!([&report["paid_now"]["amount"], &report["paid_before"]["amount"]], [0, 5_000]);
-    }
-    home.fails(&payroll(&home, "1,acc_a,30\n2,acc_b,25", 55), 64, &["row 3", "under another id"]);
-    home.fails(&payroll(&home, "1,acc_a,30\n3,acc_c,20", 50), 64, &["¥70.00", "total of ¥50.00"]);
+    let report = home.json(&payroll(&home, "01,acc_b,20\n02,acc_a,30", 50));
+    assert_eq!(home.balances(), [3_000, 2_000, 0]);
+    assert_eq!([&report["paid_now"]["amount"], &report["paid_before"]["amount"]], [0, 5_000]);
+    home.fails(&payroll(&home, "1,acc_a,30\n2,acc_b,20", 50), 64, &["row 2", "under another id"]);
+    home.fails(&payroll(&home, "01,acc_a,30\n2,acc_b,25", 55), 64, &["row 3", "under another id"]);
+    home.fails(&payroll(&home, "01,acc_a,30\n3,acc_c,20", 50), 64, &["¥70.00", "total of ¥50.00"]);
 
     let dry_run =
-        home.json(&(payroll(&home, "1,acc_a,30\n2,acc_b,20\n9,acc_c,9", 59) + " --dry-run"));
+        home.json(&(payroll(&home, "01,acc_a,30\n02,acc_b,20\n9,acc_c,9", 59) + " --dry-run"));
     assert_eq!(dry_run["to_pay"]["amount"], 900);
-    home.json(&payroll(&home, "1,acc_a,30\n2,acc_b,20\n3,acc_c,4\n4,acc_b,5", 59));
+    home.json(&payroll(&home, "01,acc_a,30\n02,acc_b,20\n3,acc_c,4\n4,acc_b,5", 59));
     assert_eq!(home.balances(), [3_000, 2_500, 400]);
 }
 
@@ -84,8 +83,9 @@ fn runs_at_the_same_time_pay_a_batch_once() {
         home.0.command(&words).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
     };
     let codes = [1, 2, 3, 4].map(start).map(|mut run| run.wait().unwrap().code().unwrap());
-    assert!(codes.iter().all(|code| [0, 75, 76].contains(code)), "{codes:?}");
-    assert!(start(5).wait().unwrap().success());
+    assert!(codes.iter().all(|code| [0, 64, 75, 76].contains(code)), "{codes:?}");
+    let paid = [1, 2, 3, 4].map(|run| start(run).wait().unwrap().success());
+    assert_eq!(paid.iter().filter(|it| **it).count(), 1, "{codes:?}");
     assert_eq!(home.balance("acc_a"), 6_000);
 }
 
