@@ -82,7 +82,7 @@ impl Reader {
         match (field.tag, &mut self.open) {
             ("25" | "25P", None) => self.account = Some(tidy(value)),
             ("28" | "28C", None) => {
-                self.number = value.split('/').next().and_then(|it| it.parse().ok());
+                self.number = value.split('/').next().and_then(|it| it.trim().parse().ok());
             }
             ("60F" | "60M", None) => {
                 let (opening, currency) = balance(value, true)?;

@@ -70,6 +70,8 @@ pub(super) struct Chain<'a> {
     cuts: Vec<Cut>,
     /// The statements from which the balances lead to the new one, or to which they lead from it.
     linked: HashSet<Mark>,
+    /// By the balances, a statement that lies within the new one's days follows it.
+    is_overrun: bool,
     overlaps: HashMap<Mark, Vec<Overlap>>,
     nestings: HashMap<(Mark, Days), bool>,
     /// For each known statement, the first cut at which it has the new one's opening balance, and the reverse.
@@ -79,11 +81,17 @@ pub(super) struct Chain<'a> {
 impl<'a> Chain<'a> {
     pub(super) fn around(known: &'a Known, new: &'a Stretch) -> Self {
         let (overlaps, nestings, openings) = Default::default();
+        let closing = new.closing();
+        let is_overrun =
+            known.stretches.values().filter(|it| !it.steps.is_empty()).any(|it| {
+                it.opening == closing && new.days.0 < it.days.0 && it.days.0 < new.days.1
+            });
         Self {
             known,
             new,
             cuts: cuts(new),
             linked: linked(known, new),
+            is_overrun,
             overlaps,
             nestings,
             openings,
@@ -109,7 +117,9 @@ impl<'a> Chain<'a> {
         let all = 0..self.new.steps.len();
         match (with_it.count(), overlaps) {
             (1, [only]) => Place::Inside(only.new.clone()),
-            (0, _) if is_within && old.is_numbered_apart(self.new) => Place::Disputed,
+            (0, _) if is_within && (self.is_overrun || old.is_numbered_apart(self.new)) => {
+                Place::Disputed
+            }
             _ if is_within => Place::Inside(all),
             (_, []) => Place::Unknown,
             (0, _) => {
