@@ -262,7 +262,11 @@ async fn serve_until(
         supervisor.stopping();
         tracing::info!("asked to stop");
     };
-    gateway.serve(listener, Box::pin(shutdown)).await.map_err(|why| match why {
+    gateway.serve(listener, Box::pin(shutdown)).await.map_err(stopped)
+}
+
+fn stopped(why: ServeError) -> Failure {
+    match why {
         ServeError::Mismatch(Mismatch::Setting(changed)) => changed.into(),
         ServeError::Mismatch(Mismatch::HasKeys) => Failure::config(why.to_string()).with_hint(
             "pass --keys FILE; if the file is lost, `paycore keys new --file FILE` makes a new one",
@@ -272,7 +276,7 @@ async fn serve_until(
                 .with_hint("start it again, with the restored cluster's topology")
         }
         _ => Failure::internal(why.to_string()),
-    })
+    }
 }
 
 /// Makes the gateway follow the nodes' addresses in the topology file.

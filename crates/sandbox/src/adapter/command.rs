@@ -109,7 +109,7 @@ pub(crate) async fn examine(args: &Args, screen: &Screen) -> Result<(), Failure>
     let connection = Connection::new(http, args.url.clone(), Secret::read(&args.secret)?);
     // An adapter that is down, or has another secret, would fail every scenario for the same reason.
     let check = Check::begin(args, connection).await.map_err(|finding| {
-        Failure::verdict(Verdict::Violated, finding.to_string())
+        Failure::verdict(Verdict::Crashed, finding.to_string())
             .with_hint("check that the adapter runs with this secret, and knows the test card")
     })?;
 
