@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 use url::Url;
 use wire::Failure;
-use wire::convert::{self, Refusal, new_endpoint};
+use wire::convert::{self, Intent, Refusal, new_endpoint};
 use wire::proto::v1;
 use wire::proto::v1::events_server::Events;
 use wire::status::{self, GatewayLimit};
@@ -268,9 +268,10 @@ pub(super) fn hide_path(grant: &Grant, text: &mut String) {
 }
 
 impl Api {
-    /// Neither default is safe: a leak must end the old keys, and a receiver needs time to install the new ones.
+    /// Neither default is safe: a leak must end the old keys, and a receiver needs time to install the new ones. An earlier request replays.
     pub(super) async fn check_rotation(
         &self,
+        intent: &Intent,
         keeps: bool,
         revokes: bool,
         deadline: Instant,
@@ -279,6 +280,9 @@ impl Api {
             (false, true) => return self.reads.require(Feature::GuardedRotations, deadline).await,
             (true, true) => "cannot be combined with `revoke_old_keys`",
             (false, false) if self.reads.has(Feature::GuardedRotations, &[], deadline).await? => {
+                if self.reads.is_known(&intent.request.scoped_key(), deadline).await? {
+                    return Ok(());
+                }
                 "is missing; set it for a routine rotation, or `revoke_old_keys` if a key has leaked"
             }
             (_, false) => return Ok(()),
@@ -329,8 +333,10 @@ impl Events for Api {
         call: Request<v1::RotateEndpointSecretRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
-        self.check_rotation(asked.keep_old_keys, asked.revoke_old_keys, caller.deadline).await?;
-        respond(self.writer.write(grant.read(asked), caller).await)
+        let intent = grant.read(asked).map_err(refused)?;
+        self.check_rotation(&intent, asked.keep_old_keys, asked.revoke_old_keys, caller.deadline)
+            .await?;
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn replay_events(

@@ -73,9 +73,10 @@ impl TenantEndpoint<'_> {
         request: &v1::RotateTenantEndpointSecretRequest,
     ) -> Result<v1::Posted, Status> {
         let revokes = request.revoke_old_keys;
-        self.api.check_rotation(request.keep_old_keys, revokes, self.deadline).await?;
         let action = if revokes { Action::Revoke } else { Action::Rotate };
-        self.change(self.intent(Slot::of(0), Some(&request.idempotency_key), &action)?).await
+        let intent = self.intent(Slot::of(0), Some(&request.idempotency_key), &action)?;
+        self.api.check_rotation(&intent, request.keep_old_keys, revokes, self.deadline).await?;
+        self.change(intent).await
     }
 
     pub(super) async fn replay(
