@@ -179,7 +179,7 @@ mod tests {
             assert_eq!(failure.number(), number);
             assert_eq!(Failure::from_repr(number), Some(failure));
         }
-        assert_eq!(Failure::from_repr(20), None);
+        assert_eq!(Failure::from_repr(21), None);
         assert_eq!(Failure::from_repr(255), None);
     }
 

@@ -28,7 +28,7 @@ pub struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Print the rule file that is in force
-    #[command(after_help = "Example:\n  paycore risk rules > wallet.rules")]
+    #[command(after_help = "Example:\n  paycore risk rules")]
     Rules {
         /// Print the built-in rules instead
         #[arg(long)]

@@ -233,7 +233,7 @@ fn new_years_eve_pays_only_what_was_signed_in_batches_and_from_phones() {
     // So few wallets need few password hashes, and their calls fit a session's burst.
     let load = "bench envelope-rush --preset new-years-eve --spawn 1 --shards 2 --accounts 16 --shares 2 \
                 --claims 4 --views 2 --count 400 --connections 4 --by-password 2% -o json";
-    for (api, trickle) in [("session", "20"), ("phone", "0")] {
+    for (api, trickle) in [("session", "4"), ("phone", "0")] {
         let home = tempfile::tempdir().unwrap();
         let out = home.path().join("run");
         let dir = out.to_str().unwrap();
