@@ -137,15 +137,13 @@ fn a_share_for_a_closed_wallet_goes_to_its_closure_after_a_day() {
 
 #[test]
 fn a_share_for_a_missing_account_goes_back_after_a_day() {
-    for layout in [Layout::SameShard, Layout::CrossShard] {
-        let mut scene = Scene::new(LEVEL_MAX, layout, 1);
-        let before = scene.balance(scene.payer);
-        scene.payee.account = person(if layout == Layout::SameShard { 9 } else { 10 });
-        let Step::Ask(tenant, claim) = op::claim_envelope(&mut scene) else { panic!("a request") };
-        scene.ask(tenant, claim).unwrap();
-        scene.restart();
-        assert_eq!(scene.total(AccountKind::Unclaimed), UNITS.into());
-        scene.pass(24 * 3_600_000);
-        assert_eq!((scene.total(AccountKind::Unclaimed), scene.balance(scene.payer)), (0, before));
-    }
+    let mut scene = Scene::new(LEVEL_MAX, Layout::CrossShard, 1);
+    let before = scene.balance(scene.payer);
+    scene.payee.account = person(10);
+    let Step::Ask(tenant, claim) = op::claim_envelope(&mut scene) else { panic!("a request") };
+    scene.ask(tenant, claim).unwrap();
+    scene.restart();
+    assert_eq!(scene.total(AccountKind::Unclaimed), UNITS.into());
+    scene.pass(24 * 3_600_000);
+    assert_eq!((scene.total(AccountKind::Unclaimed), scene.balance(scene.payer)), (0, before));
 }

@@ -51,10 +51,9 @@ fn a_row_that_was_paid_without_a_journal_keeps_its_key() {
     let mut transfer =
         home.0.command("transfer acc_firm acc_a 30 --currency CNY --idempotency-key");
     assert!(transfer.arg("payroll march =\"01\"").output().unwrap().status.success());
-    for rows in ["=\"01\",acc_a,30", "1,acc_a,30"] {
-        home.json(&payroll(&home, rows, 30));
-        assert_eq!(home.balance("acc_a"), 3_000, "{rows}");
-    }
+    home.json(&payroll(&home, "=\"01\",acc_a,30", 30));
+    home.fails(&payroll(&home, "1,acc_a,30", 30), 64, &["under another id"]);
+    assert_eq!(home.balance("acc_a"), 3_000);
 }
 
 /// One known id shows when the batch was paid. It needs a test clock.
