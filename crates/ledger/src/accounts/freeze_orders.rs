@@ -159,7 +159,9 @@ impl Ledger {
         scope: Option<FreezeScope>,
         fetched: &Fetched,
     ) -> Result<Account, Rejection> {
-        if !self.has(Feature::FreezeOrders) {
+        // A restore can reach this level before the operator takes a freeze of level 1 over, which must add no second order.
+        let is_takeover = placer == Placer::Operator && request.key == Self::takeover_key();
+        if is_takeover || !self.has(Feature::FreezeOrders) {
             return Ok(if placer == Placer::Operator && self.has(Feature::OperatorFreezes) {
                 account.after_operator_freeze(scope)
             } else {

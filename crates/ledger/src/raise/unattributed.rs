@@ -10,6 +10,11 @@ use crate::model::key::Key;
 use crate::protocol::batch::{Command, Request};
 
 impl Ledger {
+    /// The key of the requests in [`Self::unattributed_freezes`].
+    pub(crate) fn takeover_key() -> Key {
+        Key::from_digest(*b"operator freezes")
+    }
+
     /// The requests that place these freezes again, as the operator. Empty once log time has moved on
     /// from the raise, since a later freeze may be the tenant's own.
     #[must_use]
@@ -17,7 +22,7 @@ impl Ledger {
         if self.backfill().is_none_or(|raise| raise.at < self.now) {
             return Vec::new();
         }
-        let key = Key::from_digest(*b"operator freezes");
+        let key = Self::takeover_key();
         let accounts = self.accounts.values().map(|it| &it.account);
         let mut requests: Vec<Request> = accounts
             .filter(|account| !account.freezes.has_operator_risk())
