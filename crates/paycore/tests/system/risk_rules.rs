@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::phone::Phone;
 use crate::script::{Request, Script, Step, lines};
+use crate::support::sim::BankSim;
 use crate::support::{Cluster, free, until};
 
 const WALLET: &str = r#"
@@ -165,36 +166,21 @@ fn a_reported_payee_is_paid_once_after_the_password_in_every_way() {
     script.run(REPORTS, "last").unwrap();
 }
 
-const SERVICES: &str = r#"
-do $line = $me/credit-lines {"product": "pay-later", "limit": ¥5000, "bill_day": 1, "decision_id": "D-1"}
-do $charge = charges {"merchant_account": "$shop", "amount": ¥7}
-do $me/authorizations {"password": "834159", "payments": [{"payee": "$charge", "amount": ¥7, "credit_line": "$line"}]}
-do $fraud/transfer = $line:pay {"payee": "$charge", "amount": ¥7}
-do $service = services {"merchant_account": "$shop", "code": "s", "mode": "use_first", "threshold": 550, "risk_cap": ¥5000}
-do $service:waive {"to": "live"}
-do $me/score:open {"birth_date": "1990-05-17", "inputs": {"social": 700, "assets": 700}}
-do $order = service-orders {"service": "$service", "out_order_no": "A-1", "risk_fund": ¥50}
-do fraud-reports {"transfer": "$fraud"}
-do fraud-reports?payer_account=$me -> $shop
-
-twice $order:confirm {"customer_account": "$me", "password": "834159"}
-twice $me/$service:authorize {"password": "834159"}
-
-last $order:complete {"items": [{"name": "Ride", "amount_minor": 2000}], "total_minor": 2000}"#;
-
 #[test]
 fn a_reported_purchase_on_credit_protects_the_customers_of_the_merchants_service() {
-    let cluster = cluster(1);
-    let mut script = script(&cluster);
-    script.step(r#"$me/customer:set-identity {"class": 3, "is_name_checked": true, "is_face_checked": true, "birth_date": "1990-05-17"}"#).unwrap();
-    script.run(SERVICES, "do").unwrap();
-    for consent in lines(SERVICES, "twice") {
+    let address = free();
+    let cluster = Cluster::builder().nodes(1).shards(4).start_with_bank(&address, 60);
+    let _bank = BankSim::start(&cluster, &address, "");
+    cluster.introduced();
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/system/risk_rules.txt");
+    let (story, mut script) = (std::fs::read_to_string(path).unwrap(), Script::new(&cluster.http));
+    script.run(&story, "do").unwrap();
+    for consent in lines(&story, "twice") {
         let same = request(&script, consent);
         let codes = [(); 2].map(|()| code(same.send(&script.http)));
         assert_eq!(codes, ["RISK_CHALLENGED", "posted"], "{consent}");
     }
-    script.run(SERVICES, "last").unwrap();
-    script.step("risk/findings ~> \"amount\":2000").unwrap();
+    script.run(&story, "last").unwrap();
 }
 
 #[test]
