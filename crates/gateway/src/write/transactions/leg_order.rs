@@ -40,7 +40,7 @@ impl Resolver<'_> {
         let first = read(legs.first())?.debit;
         if first.to_u128() != key.subject {
             // A key keeps the outcome that it has (A4).
-            if self.reads.is_known(&self.payment_key(key).await?, self.deadline).await? {
+            if self.has_outcome(key).await? {
                 return Ok(intent);
             }
             // The caller will look the key up under its own first payer.
@@ -107,10 +107,21 @@ impl Resolver<'_> {
             }
         }
         // A key keeps the outcome that it has (A4).
-        if is_used && !self.reads.is_known(&self.payment_key(key).await?, self.deadline).await? {
-            return Err(Rejection::KeyReused.into());
+        if !is_used || self.has_outcome(key).await? {
+            return Ok(None);
         }
-        Ok(None)
+        // Legs that were cut to a balance differ from those that were sent. The ledger compares the requests, if their order leads to the key.
+        let legs = self.recorded_order(key, listed).await?;
+        let subject = read(legs.first())?.debit.to_u128();
+        if self.has_outcome(ScopedKey { subject, ..key }).await? {
+            Ok(Some(legs))
+        } else {
+            Err(Rejection::KeyReused.into())
+        }
+    }
+
+    async fn has_outcome(&self, key: ScopedKey) -> Result<bool, Status> {
+        self.reads.is_known(&self.payment_key(key).await?, self.deadline).await
     }
 
     /// Records this order of the legs, or returns the one that was recorded first.
