@@ -5,6 +5,7 @@ mod codes;
 mod elements;
 mod fields;
 mod file;
+mod keywords;
 mod mt940;
 mod pain002;
 #[cfg(test)]

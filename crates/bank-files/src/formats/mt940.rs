@@ -6,8 +6,8 @@
 use client::Currency;
 use spreadsheet::shown;
 
-use super::codes;
 use super::fields::{self, Fault, reference};
+use super::{codes, keywords};
 use crate::day::Day;
 use crate::statement::{Balance, Entry, Format, Nature, Statement};
 use crate::text::{squeeze, tidy};
@@ -74,11 +74,28 @@ struct Reader {
     open: Option<Statement>,
     is_next_page: bool,
     entries: usize,
+    /// What has followed the last entry's first line.
+    lines: String,
 }
 
 impl Reader {
     fn take(&mut self, field: &Field<'_>) -> Result<(), String> {
         let value = field.value.trim();
+        if let Some(open) = &mut self.open
+            && let Some(last) = open.entries.last_mut()
+        {
+            if matches!(field.tag, "61" | "62F" | "62M") {
+                keywords::read(last, &std::mem::take(&mut self.lines), open.currency);
+            } else {
+                let lines = [value].into_iter().chain(field.more.iter().copied());
+                self.lines.extend(lines.clone());
+                // Banks put what they like into the other tags.
+                if field.tag != "86" {
+                    codes::mark_as_unknown(last, &format!(":{}:", field.tag));
+                    last.wording.add(lines);
+                }
+            }
+        }
         match (field.tag, &mut self.open) {
             ("25" | "25P", None) => self.account = Some(tidy(value)),
             ("28" | "28C", None) => {
@@ -103,6 +120,7 @@ impl Reader {
             ("61", Some(open)) => {
                 open.entries.push(entry(field, open.currency)?);
                 self.entries += 1;
+                self.lines = field.more.concat();
             }
             ("86", Some(open)) => {
                 if let Some(entry) = open.entries.last_mut() {
@@ -240,7 +258,6 @@ fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, String> {
         ..Entry::default()
     };
     codes::read_swift(&mut entry, kind);
-    check_original(&mut entry, &details.concat(), currency);
     entry.other_references.extend(Some(reference(customer)).filter(|it| !it.is_empty()));
     entry.wording.add(entry.other_references.iter().map(String::as_str));
     entry.wording.add(details.iter().copied());
@@ -260,9 +277,6 @@ fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
         let (_, rest) = words.iter().find_map(|word| text.split_once(word))?;
         rest.split(['/', '\n']).next()
     };
-    entry.is_return |= text.contains("/RTRN/");
-    entry.is_on_behalf |=
-        ["/ULTD/", "/ULTC/", "/ULTB/", "ABWA+", "ABWE+"].iter().any(|it| text.contains(it));
     if let Some(quoted) = after(["/EREF/", "EREF+"]) {
         entry.quoted_reference = reference(quoted);
         entry.other_references.push(reference(quoted));
@@ -274,25 +288,11 @@ fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
     if let Some(Ok(charges)) = charges.map(|it| amount(it, currency)) {
         entry.charges = -charges;
     }
-    if after(["/NRTX/", "/SUM/"]).and_then(|it| it.trim().parse::<u64>().ok()) > Some(1) {
-        entry.nature = Nature::Batch;
-    }
-    check_original(entry, &text, currency);
     let text = tidy(&text);
     if !entry.text.is_empty() && !text.is_empty() {
         entry.text.push(' ');
     }
     entry.text.push_str(&text);
-}
-
-/// A credit may be smaller than the original amount, by charges. If it is larger, it has more than this payment.
-fn check_original(entry: &mut Entry, text: &str, currency: Currency) {
-    let stated = text.split("/OCMT/").skip(1).filter_map(|it| it.strip_prefix(currency.code()));
-    let mut amounts =
-        stated.filter_map(|it| amount(it.split(['/', ' ', '\n']).next()?, currency).ok());
-    if amounts.any(|it| (1..entry.amount).contains(&it)) {
-        entry.contradiction = Some(codes::TOO_LARGE);
-    }
 }
 
 fn subfield_separator(first_line: &str) -> Option<char> {

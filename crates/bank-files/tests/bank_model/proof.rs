@@ -150,6 +150,23 @@ fn a_senders_account_proves_nothing_beside_a_third_party_or_another_addressee() 
 }
 
 #[test]
+fn nor_does_it_beside_a_keyword_or_tag_that_is_not_known_however_that_is_wrapped() {
+    for (text, expected) in [
+        ("166?20SVWZ+Rent?31DE02", &[][..]),
+        ("/CNTP/DE02/TESTDEFF/Ann///REMI/USTD//Rent/", &[]),
+        ("166?20SVWZ+Rent AB?21WA: Bob?31DE02", &["proposed"]),
+        ("166?20XY\nZW+Bob?31DE02", &["proposed"]),
+        ("/CNTP/DE02/TESTDEFF/Ann///REMI/USTD//x/UL\n:86:TB/Bob//", &["proposed"]),
+        ("166?31DE02\n:NS:01Bob", &["proposed"]),
+        ("166?31DE02?32#7", &["ambiguous"]),
+        ("166?31DE02\n:NS:01#7", &["proposed"]),
+    ] {
+        let mut account = with_rules("{counterparty = 'DE02', account = 'acc_c-10'}");
+        account.state(9, &[(60, WIRE, text)], expected);
+    }
+}
+
+#[test]
 fn only_its_own_orders_rejection_releases_a_payout_and_its_debit_is_then_proposed() {
     let mut account = Account::new();
     let order = account.pay("a,7", false).remove(0);
