@@ -8,11 +8,11 @@ const (
 	CodeInvalidAmount = "INVALID_AMOUNT"
 	// Use an ISO 4217 currency code that has a defined minor unit, such as CNY.
 	CodeUnknownCurrency = "UNKNOWN_CURRENCY"
-	// Check the account id. Another tenant's accounts are also reported as not found.
+	// Check the account id. Another tenant's accounts are also reported as not found. If it is the payee of a claim or a hold, the key may stay free.
 	CodeAccountNotFound = "ACCOUNT_NOT_FOUND"
 	// Use a different account id, or use the existing account. If you cannot read it, it belongs to another tenant.
 	CodeAccountExists = "ACCOUNT_EXISTS"
-	// Use a different account. A closed account cannot be reopened.
+	// Use a different account. A closed account cannot be reopened. If it is the payee of a claim or a hold, the key may stay free.
 	CodeAccountClosed = "ACCOUNT_CLOSED"
 	// Ask the authority that froze the account to lift the freeze, then retry with a new idempotency key.
 	CodeAccountFrozen = "ACCOUNT_FROZEN"
@@ -60,7 +60,7 @@ const (
 	CodeTableTooSoon = "TABLE_TOO_SOON"
 	// Use a different name, or first delete the entry that has this name.
 	CodeNameTaken = "NAME_TAKEN"
-	// Check the name. The cluster directory has no such entry.
+	// Check the name. The cluster directory has no such key, alias, table or report of fraud.
 	CodeRecordNotFound = "RECORD_NOT_FOUND"
 	// Reuse existing names. The cluster directory has reached its entry limit.
 	CodeDirectoryFull = "DIRECTORY_FULL"
@@ -72,7 +72,7 @@ const (
 	CodeOrderExists = "ORDER_EXISTS"
 	// Read the order to check its state. It accepts one payment, of the exact amount, from the expected payer, before it expires.
 	CodeOrderNotPayable = "ORDER_NOT_PAYABLE"
-	// Do not retry. All shares have been claimed.
+	// Do not retry. All shares have been claimed. The key may stay free.
 	CodeEnvelopeEmpty = "ENVELOPE_EMPTY"
 	// Do not retry. The unclaimed amount was refunded to the sender.
 	CodeEnvelopeExpired = "ENVELOPE_EXPIRED"
@@ -368,7 +368,7 @@ const (
 	CodeHandleTaken = "HANDLE_TAKEN"
 	// Wait for the outcome of that request, then use a new idempotency key.
 	CodeHandleBusy = "HANDLE_BUSY"
-	// Send it as the tenant has registered it, with the same country code or none.
+	// Check it with the payee. A phone number starts with its country code, such as +86.
 	CodeHandleNotFound = "HANDLE_NOT_FOUND"
 	// Pay by account id or code, or wait for the next business day.
 	CodeTooManyLookups = "TOO_MANY_LOOKUPS"
@@ -422,7 +422,7 @@ const (
 	CodeTooManyFreezes = "TOO_MANY_FREEZES"
 	// Wait until `until`, then use a new idempotency key.
 	CodeTooManyCorrections = "TOO_MANY_CORRECTIONS"
-	// Contact the wallet's support. The tenant confirms or withdraws the reports that wait.
+	// The tenant withdraws some reports, or decides on those that wait. Then report again, under a new idempotency key.
 	CodeTooManyFraudReports = "TOO_MANY_FRAUD_REPORTS"
 	// Check the card's statement and the wallet, which gets a lost debit. For a new payment, use another amount, the wallet or another card, or wait until `until`, with a new idempotency key.
 	CodePossibleRepeat = "POSSIBLE_REPEAT"
@@ -528,7 +528,7 @@ const (
 	CodeBankSilent = "BANK_SILENT"
 	// Retry later with the same idempotency key: an attempt from before the restore may have paid, and then replays. Operators: run `paycore repayment recover`.
 	CodeCardsWaiting = "CARDS_WAITING"
-	// Retry later with the same idempotency key. A risk rule holds the payment, its review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied.
+	// Retry later with the same idempotency key. A risk rule holds the payment, its review is pending, or the risk engine did not respond. Use a new key only after a rejection, such as `ORDER_NOT_PAYABLE` for an envelope or an offer that has waited 15 minutes.
 	CodeRiskHeld = "RISK_HELD"
 	// Retry when the current membership change or cluster command has finished. `paycore cluster status` shows it.
 	CodeChangeUnderWay = "CHANGE_UNDER_WAY"

@@ -376,7 +376,8 @@ func (c *Client) CloseCharge(ctx context.Context, request *v1.CloseChargeRequest
 // the account is frozen or the bank declines.
 //
 // The merchant's account covers what the charge no longer holds, less the returned fee. A settlement still in
-// transit does not count towards the merchant's balance. The response names the refund.
+// transit does not count towards the merchant's balance. A merchant key refunds only the charge's own money.
+// The response names the refund.
 func (c *Client) RefundCharge(ctx context.Context, request *v1.RefundChargeRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/RefundCharge", keyed, request, options...)
 }
@@ -1672,6 +1673,7 @@ func (c *Client) GetTrialBalance(ctx context.Context, request *v1.GetTrialBalanc
 }
 
 // PublishRiskRules replaces the tenant's rules. Returns once every shard applies them. A mistake in the text is refused, with its line.
+// So are rules that stop payments, until a tenant from before level 6 has chosen its mode.
 func (c *Client) PublishRiskRules(ctx context.Context, request *v1.PublishRiskRulesRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Risk/PublishRiskRules", keyed, request, options...)
 }

@@ -104,7 +104,7 @@ type SetHandleRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The wallet: `accounts/acc_…`.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// A phone number of 5 to 15 digits, with or without `+`. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
+	// A phone number of `+` and 5 to 15 digits, with its country code. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
 	// letter and not with `acc_`. It replaces the wallet's handle, and an empty one removes it.
 	Handle        *string `protobuf:"bytes,3,opt,name=handle,proto3,oneof" json:"handle,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -438,7 +438,7 @@ type DecideCreditDisputeRequest struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Whether the borrower is right.
 	IsUpheld *bool `protobuf:"varint,3,opt,name=is_upheld,json=isUpheld,proto3,oneof" json:"is_upheld,omitempty"`
-	// Why, for the line's cases and the audit log: 1 to 200 bytes.
+	// Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes.
 	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -597,7 +597,7 @@ type RefuseCreditRestructuringRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The line: `accounts/acc_…/credit-lines/PRODUCT`.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Why, for the line's cases and the audit log: 1 to 200 bytes.
+	// Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -665,7 +665,7 @@ type CorrectCreditRequest struct {
 	Kind CreditCorrection `protobuf:"varint,3,opt,name=kind,proto3,enum=paycore.v1.CreditCorrection" json:"kind,omitempty"`
 	// The amount, if the kind takes one.
 	Amount *Money `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Why, for the line's cases and the audit log: 1 to 200 bytes.
+	// Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Waives all unpaid charges, instead of an `amount`.
 	All           bool `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`
@@ -756,7 +756,7 @@ type SetCreditTermsRequest struct {
 	DailyInterestPpm *uint32 `protobuf:"varint,3,opt,name=daily_interest_ppm,json=dailyInterestPpm,proto3,oneof" json:"daily_interest_ppm,omitempty"`
 	// The billing day. It applies once no plan has periods to bill, and never brings a bill forward.
 	BillDay *uint32 `protobuf:"varint,4,opt,name=bill_day,json=billDay,proto3,oneof" json:"bill_day,omitempty"`
-	// Why, for the line's cases and the audit log: 1 to 200 bytes.
+	// Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes.
 	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

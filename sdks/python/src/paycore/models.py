@@ -1335,7 +1335,7 @@ class DecideCreditDispute(TypedDict):
     is_upheld: bool
     """Whether the borrower is right."""
     reason: str
-    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
+    """Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes."""
 
 
 class DeleteAlias(TypedDict):
@@ -1923,21 +1923,6 @@ one. New kinds appear in `Posting.exact_kind`.
 payout.
 - `unclaimed`: Unclaimed funds that could not be credited earlier.
 """
-
-
-class KeptPayment(TypedDict):
-    """A recovered card payment whose money has stayed in the wallet, because its payee was missing, paid or expired."""
-
-    account: str
-    """The wallet: `accounts/acc_…`."""
-    amount: Balance
-    """The amount."""
-    payee: str
-    """What it was to pay, such as `charges/chg_…`."""
-    reference: str
-    """The payment: `rep_…`."""
-    tenant: int
-    """The tenant of `account`."""
 
 
 class LabelCard(TypedDict):
@@ -3043,7 +3028,7 @@ class RefuseCreditRestructuring(TypedDict):
     """Refuses to restructure."""
 
     reason: str
-    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
+    """Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes."""
 
 
 class Rejected(TypedDict):
@@ -3165,7 +3150,10 @@ class ReportFraud(TypedDict):
     payer_account: NotRequired[str]
     """Selects a leg by its payer, if the transfer has several."""
     transfer: str
-    """The payment: `transfers/tr_…`. One of the tenant's accounts must have paid it."""
+    """
+    The payment: `transfers/tr_…`. One of the tenant's accounts must have paid it. For a card payment, it is the transfer on
+    the wallet's statement.
+    """
 
 
 class RequestCreditRestructuring(TypedDict):
@@ -3308,6 +3296,8 @@ class RiskCount(TypedDict):
     """The rule's name."""
     stopped: int
     """Those of them that were stopped, by any rule."""
+    would_stop: int
+    """Those of them whose verdict, with the shadow rules, is stricter than `flag`."""
 
 
 class RiskDecision(TypedDict):
@@ -3803,7 +3793,7 @@ class SetCreditTerms(TypedDict):
     daily_interest_ppm: NotRequired[int]
     """The daily interest, in parts per million. Existing debt keeps its rate. A rate above the cost cap is refused."""
     reason: str
-    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
+    """Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes."""
 
 
 class SetDormancy(TypedDict):
@@ -3853,7 +3843,7 @@ class SetHandle(TypedDict):
 
     handle: str
     """
-    A phone number of 5 to 15 digits, with or without `+`. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
+    A phone number of `+` and 5 to 15 digits, with its country code. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
     letter and not with `acc_`. It replaces the wallet's handle, and an empty one removes it.
     """
 
@@ -4149,6 +4139,23 @@ class StopRush(TypedDict):
 
 class StopTenantEndpoint(TypedDict):
     """Stops the tenant's endpoint."""
+
+
+class StrandedPayment(TypedDict):
+    """A recovered card payment that has not reached its target."""
+
+    account: str
+    """The wallet: `accounts/acc_…`."""
+    amount: Balance
+    """The amount."""
+    reference: str
+    """The payment: `rep_…`."""
+    target: str
+    """Its payee, such as `charges/chg_…`, or the wallet or credit line that is missing."""
+    tenant: int
+    """The tenant of `account`."""
+    wait_end_time: NotRequired[str]
+    """Until when it waits for its target to be created again. Absent if the payee has refused it, and the money is in the wallet."""
 
 
 class SubmitAppeal(TypedDict):
@@ -5085,7 +5092,7 @@ class CorrectCredit(TypedDict):
     kind: CreditCorrection
     """What is given up."""
     reason: str
-    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
+    """Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes."""
 
 
 class CountRiskFindingsResponse(TypedDict):
@@ -6295,7 +6302,9 @@ class ListRiskFindingsQuery(TypedDict):
     rule: NotRequired[str]
     """Only payments that a rule of this name has matched."""
     verdict: NotRequired[RiskVerdict]
-    """Only payments with this verdict."""
+    """Only payments with this verdict, whether it was applied or not."""
+    is_stopped: NotRequired[bool]
+    """Only the payments that were stopped, or only those that have paid."""
 
 
 class ListServiceAuthorizationsResponse(TypedDict):
@@ -6698,7 +6707,7 @@ class RecoverCardsResponse(TypedDict):
     awaited_file: NotRequired[str]
     """The day whose file the bank has yet to deliver, such as `2026-12-31`. Its cards wait for that."""
     cases: list[SuspenseCase]
-    """What those payments have put into suspense."""
+    """What lost payments have in suspense. The last pages have these, so that they show the net result."""
     data: list[str]
     """The banks whose cards still wait."""
     has_debits: bool
@@ -6710,14 +6719,16 @@ class RecoverCardsResponse(TypedDict):
     """Whether another page follows."""
     is_fenced: bool
     """Whether the adapter has answered that it refuses the old cluster."""
-    kept_payments: list[KeptPayment]
-    """The page's recovered payments that did not reach their payees."""
     next_cursor: str | None
     """Token for the next page; empty on the last page. An empty value is `null`."""
     recovered: int
     """The page's lost payments that were created again from their notes."""
+    stranded_payments: list[StrandedPayment]
+    """The page's recovered payments that have not reached their targets."""
     unbookable: list[str]
     """Each listed payment that cannot be booked, with the reason. The bank's cards keep waiting."""
+    unbooked_banks: list[str]
+    """The banks whose lost payments are not booked: those that wait, and those that were opened anyway."""
     without_note: int
     """The page's lost payments that have no note."""
 

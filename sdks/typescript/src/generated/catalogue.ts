@@ -258,7 +258,7 @@ export const ErrorCode = {
   GUARDIAN_CONSENT_NEEDED: "GUARDIAN_CONSENT_NEEDED",
   /** Wait for the outcome of that request, then use a new idempotency key. */
   HANDLE_BUSY: "HANDLE_BUSY",
-  /** Send it as the tenant has registered it, with the same country code or none. */
+  /** Check it with the payee. A phone number starts with its country code, such as +86. */
   HANDLE_NOT_FOUND: "HANDLE_NOT_FOUND",
   /** To move it, find that wallet and remove its handle. Then use a new idempotency key. */
   HANDLE_TAKEN: "HANDLE_TAKEN",
@@ -436,7 +436,7 @@ export const ErrorCode = {
   RATE_ABOVE_CAP: "RATE_ABOVE_CAP",
   /** Slow down to the limit that is named, then retry with the same idempotency key. */
   RATE_LIMITED: "RATE_LIMITED",
-  /** Check the name. The cluster directory has no such entry. */
+  /** Check the name. The cluster directory has no such key, alias, table or report of fraud. */
   RECORD_NOT_FOUND: "RECORD_NOT_FOUND",
   /** Refund no more than the amount that has not been refunded yet. */
   REFUND_EXCEEDED: "REFUND_EXCEEDED",
@@ -480,7 +480,7 @@ export const ErrorCode = {
   RISK_DENIED: "RISK_DENIED",
   /** Keep the total within the deposit, or within the service's risk cap if the order has no deposit. A pay-later order, or one under a daily total, may also be capped at its risk fund. */
   RISK_FUND_EXCEEDED: "RISK_FUND_EXCEEDED",
-  /** Retry later with the same idempotency key. A risk rule holds the payment, its review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied. */
+  /** Retry later with the same idempotency key. A risk rule holds the payment, its review is pending, or the risk engine did not respond. Use a new key only after a rejection, such as `ORDER_NOT_PAYABLE` for an envelope or an offer that has waited 15 minutes. */
   RISK_HELD: "RISK_HELD",
   /** Wait until `until`. If a key has leaked, send `revoke_old_keys`. Use a new idempotency key. */
   ROTATION_IN_PROGRESS: "ROTATION_IN_PROGRESS",
@@ -558,7 +558,7 @@ export const ErrorCode = {
   TOO_MANY_DEVICE_KEYS: "TOO_MANY_DEVICE_KEYS",
   /** Wait until the lender decides one, then use a new idempotency key. */
   TOO_MANY_DISPUTES: "TOO_MANY_DISPUTES",
-  /** Contact the wallet's support. The tenant confirms or withdraws the reports that wait. */
+  /** The tenant withdraws some reports, or decides on those that wait. Then report again, under a new idempotency key. */
   TOO_MANY_FRAUD_REPORTS: "TOO_MANY_FRAUD_REPORTS",
   /** Lift one, or send the `reference` of one to change its scope. Use a new idempotency key. */
   TOO_MANY_FREEZES: "TOO_MANY_FREEZES",

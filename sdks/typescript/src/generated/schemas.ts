@@ -1165,7 +1165,7 @@ export interface Schemas {
     amount?: Schemas["Money"];
     /** What is given up. */
     kind: Schemas["CreditCorrection"];
-    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    /** Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes. */
     reason: string;
   };
   /** Reports the amount that a bank's settlement files list for a payment. */
@@ -2191,7 +2191,7 @@ export interface Schemas {
   DecideCreditDispute: {
     /** Whether the borrower is right. */
     is_upheld: boolean;
-    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    /** Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes. */
     reason: string;
   };
   /** Deletes an alias. */
@@ -3123,19 +3123,6 @@ export interface Schemas {
    *   - `unclaimed`: Unclaimed funds that could not be credited earlier.
    */
   JournalKind: "unspecified" | "opening" | "transfer" | "post" | "reversal" | "return" | "envelope" | "offer" | "repayment" | "charge" | "refund" | "unclaimed";
-  /** A recovered card payment whose money has stayed in the wallet, because its payee was missing, paid or expired. */
-  KeptPayment: {
-    /** The wallet: `accounts/acc_…`. */
-    account: string;
-    /** The amount. */
-    amount: Schemas["Balance"];
-    /** What it was to pay, such as `charges/chg_…`. */
-    payee: string;
-    /** The payment: `rep_…`. */
-    reference: string;
-    /** The tenant of `account`. */
-    tenant: bigint;
-  };
   /** Changes a card's label. */
   LabelCard: {
     /** The customer's label for the card, at most 64 bytes. */
@@ -3742,8 +3729,10 @@ export interface Schemas {
     account?: string;
     /** Only payments that a rule of this name has matched. */
     rule?: string;
-    /** Only payments with this verdict. */
+    /** Only payments with this verdict, whether it was applied or not. */
     verdict?: Schemas["RiskVerdict"];
+    /** Only the payments that were stopped, or only those that have paid. */
+    is_stopped?: boolean;
   };
   /** A page of findings. */
   ListRiskFindingsResponse: {
@@ -4767,7 +4756,7 @@ export interface Schemas {
   RecoverCardsResponse: {
     /** The day whose file the bank has yet to deliver, such as `2026-12-31`. Its cards wait for that. */
     awaited_file?: string;
-    /** What those payments have put into suspense. */
+    /** What lost payments have in suspense. The last pages have these, so that they show the net result. */
     cases: Schemas["SuspenseCase"][];
     /** The banks whose cards still wait. */
     data: string[];
@@ -4780,14 +4769,16 @@ export interface Schemas {
     has_more: boolean;
     /** Whether the adapter has answered that it refuses the old cluster. */
     is_fenced: boolean;
-    /** The page's recovered payments that did not reach their payees. */
-    kept_payments: Schemas["KeptPayment"][];
     /** Token for the next page; empty on the last page. An empty value is `null`. */
     next_cursor: string | null;
     /** The page's lost payments that were created again from their notes. */
     recovered: bigint;
+    /** The page's recovered payments that have not reached their targets. */
+    stranded_payments: Schemas["StrandedPayment"][];
     /** Each listed payment that cannot be booked, with the reason. The bank's cards keep waiting. */
     unbookable: string[];
+    /** The banks whose lost payments are not booked: those that wait, and those that were opened anyway. */
+    unbooked_banks: string[];
     /** The page's lost payments that have no note. */
     without_note: bigint;
   };
@@ -4857,7 +4848,7 @@ export interface Schemas {
   };
   /** Refuses to restructure. */
   RefuseCreditRestructuring: {
-    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    /** Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes. */
     reason: string;
   };
   /** A final rejection by the ledger. */
@@ -5014,7 +5005,10 @@ export interface Schemas {
     payee_account?: string;
     /** Selects a leg by its payer, if the transfer has several. */
     payer_account?: string;
-    /** The payment: `transfers/tr_…`. One of the tenant's accounts must have paid it. */
+    /**
+     * The payment: `transfers/tr_…`. One of the tenant's accounts must have paid it. For a card payment, it is the transfer on
+     *   the wallet's statement.
+     */
     transfer: string;
   };
   /**
@@ -5218,6 +5212,8 @@ export interface Schemas {
     rule: string;
     /** Those of them that were stopped, by any rule. */
     stopped: bigint;
+    /** Those of them whose verdict, with the shadow rules, is stricter than `flag`. */
+    would_stop: bigint;
   };
   /** A decision of the risk engine, or a payment that a rule has stopped. */
   RiskDecision: {
@@ -5872,7 +5868,7 @@ export interface Schemas {
     bill_day?: bigint;
     /** The daily interest, in parts per million. Existing debt keeps its rate. A rate above the cost cap is refused. */
     daily_interest_ppm?: bigint;
-    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    /** Why, for the borrower, who reads it among the line's cases, and for the audit log: 1 to 200 bytes. */
     reason: string;
   };
   /** Sets the dormancy timer. */
@@ -5914,7 +5910,7 @@ export interface Schemas {
   /** Sets a wallet's handle. */
   SetHandle: {
     /**
-     * A phone number of 5 to 15 digits, with or without `+`. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
+     * A phone number of `+` and 5 to 15 digits, with its country code. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
      *   letter and not with `acc_`. It replaces the wallet's handle, and an empty one removes it.
      */
     handle: string;
@@ -6205,6 +6201,21 @@ export interface Schemas {
   StopRush: Record<string, never>;
   /** Stops the tenant's endpoint. */
   StopTenantEndpoint: Record<string, never>;
+  /** A recovered card payment that has not reached its target. */
+  StrandedPayment: {
+    /** The wallet: `accounts/acc_…`. */
+    account: string;
+    /** The amount. */
+    amount: Schemas["Balance"];
+    /** The payment: `rep_…`. */
+    reference: string;
+    /** Its payee, such as `charges/chg_…`, or the wallet or credit line that is missing. */
+    target: string;
+    /** The tenant of `account`. */
+    tenant: bigint;
+    /** Until when it waits for its target to be created again. Absent if the payee has refused it, and the money is in the wallet. */
+    wait_end_time?: string;
+  };
   /** Appeals against an incident. */
   SubmitAppeal: {
     /** What the customer says, in up to 256 bytes. */
