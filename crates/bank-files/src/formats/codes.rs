@@ -76,7 +76,8 @@ pub(super) fn read_swift(entry: &mut Entry, code: &str) {
 
 /// Germany's business transaction code, which says more than the type does.
 pub(super) fn read_german(entry: &mut Entry, code: &str) {
-    entry.unknown.clear();
+    // It stands in for the type, and not for a tag.
+    entry.unknown.retain(|it| it.starts_with(':'));
     match code.parse::<u16>() {
         Ok(20 | 51..=54 | 116..=119 | 152..=157 | 163..=169 | 177 | 201 | 202 | 206) => {
             if entry.nature == Nature::Charge {

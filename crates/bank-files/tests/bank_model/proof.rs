@@ -158,6 +158,7 @@ fn nor_does_it_beside_a_keyword_or_tag_that_is_not_known_however_that_is_wrapped
         ("166?20XY\nZW+Bob?31DE02", &["proposed"]),
         ("/CNTP/DE02/TESTDEFF/Ann///REMI/USTD//x/UL\n:86:TB/Bob//", &["proposed"]),
         ("166?31DE02\n:NS:01Bob", &["proposed"]),
+        ("\n:NS:01Bob\n:86:166?31DE02", &["proposed"]),
         ("166?31DE02?32#7", &["ambiguous"]),
         ("166?31DE02\n:NS:01#7", &["proposed"]),
     ] {
