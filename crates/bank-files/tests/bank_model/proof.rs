@@ -160,7 +160,7 @@ fn nor_does_it_beside_a_keyword_or_tag_that_is_not_known_however_that_is_wrapped
         ("166?31DE02\n:NS:01Bob", &["proposed"]),
         ("\n:NS:01Bob\n:86:166?31DE02", &["proposed"]),
         ("166?31DE02?32#7", &["ambiguous"]),
-        ("166?31DE02\n:NS:01#7", &["proposed"]),
+        ("166?31DE02\n:NS:01#7", &["ambiguous"]),
     ] {
         let mut account = with_rules("{counterparty = 'DE02', account = 'acc_c-10'}");
         account.state(9, &[(60, WIRE, text)], expected);
