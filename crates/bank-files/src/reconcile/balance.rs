@@ -73,9 +73,12 @@ impl<'a> Balance<'a> {
                 credits += it.amount;
             }
         }
+        // The balance should have the wires that notifications of earlier days have booked.
+        let early = books::notified(self.known).into_iter().filter(|it| it.movement.date < day);
+        let overdue: i128 = early.map(|it| it.amount.max(0)).sum();
         // Nobody can spend the money of an open payout.
         let payouts = self.books.payouts.values().filter(|it| it.is_open() || it.is_held());
-        credits - excess - (debits - payouts.map(|it| it.amount()).sum::<i128>()).max(0)
+        credits - excess - overdue - (debits - payouts.map(|it| it.amount()).sum::<i128>()).max(0)
     }
 
     /// Compares with an earlier closing balance, or with the latest.

@@ -249,10 +249,13 @@ impl<'a> Early<'a> {
         });
         let rules = planner.rules;
         let left: Vec<_> = self.all.iter().filter(|it| !self.taken.contains(it.id)).collect();
+        let total: i128 = left.iter().map(|it| it.amount).sum();
         planner.step(|open| {
-            let rivals = left
-                .iter()
-                .filter(|it| self.is_free_for(open, it) && self.is_rival(rules, open, it));
+            // A statement may sum the wires up and show only one of them.
+            let is_sum = left.len() > 1 && open.item.amount == total;
+            let rivals = left.iter().filter(|it| {
+                self.is_free_for(open, it) && (is_sum || self.is_rival(rules, open, it))
+            });
             let rivals: Vec<_> = rivals.take(CANDIDATES_MAX).map(|it| it.id).collect();
             let doubt = Doubt::new(
                 Kind::Ambiguous,
@@ -272,7 +275,9 @@ impl<'a> Early<'a> {
         let is_reduced = (early.amount * 3 / 4..early.amount).contains(&amount)
             && account.is_some()
             && open.ruling.named() == account;
+        let is_its_batch = matches!(early.movement.origin, Origin::Notification { batch: Some((sum, _)) } if sum == amount);
         is_reduced
+            || is_its_batch
             || looks.share_bank_reference(early.looks) && amount.signum() == early.amount.signum()
             || looks.may_overlap(amount, early.looks, early.amount) && !is_another_customers
     }

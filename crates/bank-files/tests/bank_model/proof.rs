@@ -376,6 +376,21 @@ fn a_notification_does_not_credit_the_payments_of_a_sum_that_is_booked() {
 }
 
 #[test]
+fn notified_wires_count_against_the_balance_and_against_an_entry_of_their_sum() {
+    let other =
+        invoice("CRDT", "", "#88").replace(">60<", ">70<").replace("INVOICE-1", "INVOICE-2");
+    for (day, amount, expected) in
+        [(9, 130, &["ambiguous"][..]), (10, 125, &["not_booked", "only_in_books", "only_in_books"])]
+    {
+        let mut account = Account::new();
+        account.state(8, &[], &[]);
+        account.read_camt(None, &[invoice("CRDT", "", "#7"), other.clone()], &[]);
+        account.state(day, &[(amount, WIRE, "166?20#7?31DE02")], expected);
+        assert_eq!(account.booked(), "c-7 60, c-88 70");
+    }
+}
+
+#[test]
 fn a_credit_that_may_be_an_unmarked_return_goes_to_no_other_customer() {
     let mut account = Account::new();
     let order = account.pay("a,400", false).remove(0);
