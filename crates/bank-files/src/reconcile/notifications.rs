@@ -142,6 +142,8 @@ struct Seen {
     references: HashSet<(i128, Mark)>,
     /// The amount and day of each item, and its account if it is booked to one.
     bookings: HashSet<(i128, Day, Option<AccountId>)>,
+    /// The same without the day, and with whether it has its sender's reference.
+    undated: HashSet<(i128, Option<AccountId>, bool)>,
     /// The largest credit of each day that may be a batch.
     sums: HashMap<Day, i128>,
     /// The amounts that something else may explain or undo.
@@ -173,6 +175,7 @@ impl Seen {
     fn add(&mut self, amount: i128, date: Day, looks: &Looks, account: Option<AccountId>) {
         self.references.extend(Self::marks(looks).map(|it| (amount.signum(), it)));
         self.bookings.insert((amount, date, account));
+        self.undated.insert((amount, account, looks.reference.is_some()));
     }
 
     fn marks(looks: &Looks) -> impl Iterator<Item = Mark> {
@@ -191,6 +194,9 @@ impl Seen {
         let near = |days: i16| (-days..=days).map(move |step| date.plus(step));
         self.has(amount, looks)
             || self.barred.contains(&amount)
+            // Without two references to compare, only a day would tell them apart.
+            || self.undated.contains(&(amount, account, false)) && account.is_some()
+            || self.undated.contains(&(amount, account, true)) && looks.reference.is_none()
             || near(DAYS_APART_MAX).any(|day| self.bookings.contains(&(amount, day, account)))
             || near(WEEKEND_DAYS).any(|day| {
                 self.bookings.contains(&(amount, day, None))
@@ -227,7 +233,7 @@ impl<'a> Early<'a> {
             let mut alike =
                 marks.filter_map(|mark| marked.get(&(open.item.amount, mark))).flatten();
             let found = *alike.find(|it| {
-                self.is_free_for(open, it)
+                self.is_free(it)
                     && !open.item.looks.contradict(it.looks)
                     && !self.is_ruled_elsewhere(open, it)
             })?;
@@ -244,7 +250,7 @@ impl<'a> Early<'a> {
         }
         planner.step(|open| {
             let mut alike = booked.get(&(open.item.amount, Some(open.ruling.named()?)))?.iter();
-            let found = *alike.find(|it| self.is_free_for(open, it))?;
+            let found = *alike.find(|it| self.is_free(it))?;
             Some(self.confirm(&[found]))
         });
         let rules = planner.rules;
@@ -253,9 +259,9 @@ impl<'a> Early<'a> {
         planner.step(|open| {
             // A statement may sum the wires up and show only one of them.
             let is_sum = left.len() > 1 && open.item.amount == total;
-            let rivals = left.iter().filter(|it| {
-                self.is_free_for(open, it) && (is_sum || self.is_rival(rules, open, it))
-            });
+            let rivals = left
+                .iter()
+                .filter(|it| self.is_free(it) && (is_sum || self.is_rival(rules, open, it)));
             let rivals: Vec<_> = rivals.take(CANDIDATES_MAX).map(|it| it.id).collect();
             let doubt = Doubt::new(
                 Kind::Ambiguous,
@@ -299,16 +305,15 @@ impl<'a> Early<'a> {
                 (item.amount, Some(item.looks.bank_reference.filter(|_| !item.looks.is_single)?));
             let parts = batches.get(&key)?;
             let is_whole = parts.iter().map(|it| it.amount).sum::<i128>() == item.amount;
-            let fits = |it: &Item<'_>| self.is_free_for(open, it);
+            let fits = |it: &Item<'_>| self.is_free(it);
             let is_sum = item.looks.is_batch || open.ruling.named().is_none();
             (is_whole && is_sum && parts.iter().all(fits)).then(|| self.confirm(parts))
         });
     }
 
-    /// A bank may book a notified wire however late, but not long before it notified it.
-    fn is_free_for(&self, open: &Open<'_>, early: &Item<'_>) -> bool {
+    /// The days do not count, since a notification's may be wrong.
+    fn is_free(&self, early: &Item<'_>) -> bool {
         !self.taken.contains(early.id)
-            && open.item.movement.days.widened(DAYS_APART_MAX).1 >= early.movement.date
     }
 
     fn is_ruled_elsewhere(&self, open: &Open<'_>, early: &Item<'_>) -> bool {

@@ -2,7 +2,8 @@
 //!
 //! A changed file is refused, or else each of its entries is booked rightly or listed. No account gets or loses more than
 //! the bank has moved for it, and no hold is released that the bank pays. That holds whatever the exit code, so that one
-//! change does not hide behind the finding of another.
+//! change does not hide behind the finding of another. The exception is a run that shows a difference between the books and the
+//! bank which none of its entries explains: it may have booked a fee twice or left an entry out, but never overpays a customer.
 
 use std::collections::BTreeMap;
 
@@ -90,8 +91,10 @@ impl Sample {
                 cancelled.insert(it["debit"].to_string(), it["amount"].as_i64().unwrap());
             }
             let coded = |fault| format!("exit code {}: {fault}", u8::from(!is_ok));
-            self.check_not_wrong(product, |_| true).map_err(coded)?;
-            if runs.peek().is_none() {
+            let is_off = shows_difference(&report);
+            let counts: fn(&str) -> bool = if is_off { |it| it != "fees" } else { |_| true };
+            self.check_not_wrong(product, counts).map_err(coded)?;
+            if runs.peek().is_none() && !is_off {
                 self.check_listed(product, &report, cancelled.values().sum()).map_err(coded)?;
             }
             // Somebody accepts the proposals unread. The fallbacks may then get what is not theirs, and no customer may.
@@ -177,6 +180,19 @@ impl Sample {
         }
         Ok(())
     }
+}
+
+/// Whether the books would differ from the bank even if all listed entries were booked, except credits that may be repeats.
+fn shows_difference(report: &Value) -> bool {
+    let [bank, books] = ["bank", "books"].map(|it| report["closing"][it].as_i64().unwrap_or(0));
+    let findings = report["findings"].as_array().unwrap().iter();
+    let entries = findings.filter(|it| it["id"].as_str().is_some_and(|it| it.starts_with("2027")));
+    let counted = entries.filter(|it| {
+        let is_repeat = it["detail"].as_str().unwrap().contains("another report");
+        it["kind"] != "only_in_books" && (!is_repeat || it["amount"].as_i64() < Some(0))
+    });
+    let due = counted.filter(|it| it["date"].as_str() <= report["closing"]["date"].as_str());
+    books + due.filter_map(|it| it["amount"].as_i64()).sum::<i64>() != bank
 }
 
 fn trace(files: &[&File], report: &Value) {

@@ -376,6 +376,21 @@ fn a_notification_does_not_credit_the_payments_of_a_sum_that_is_booked() {
 }
 
 #[test]
+fn a_notification_with_a_wrong_day_is_still_the_statements_wire() {
+    for is_first in [true, false] {
+        let mut account = Account::new();
+        account.memory.begin_day("2027-03-25");
+        let notice = account.camt(None, &[invoice("CRDT", "", "#7")]).replace("03-09", "03-25");
+        let mut files = [notice, account.statement(9, &[(60, WIRE, "166?20#7?31DE02")])];
+        files.rotate_left(usize::from(!is_first));
+        for file in &files {
+            account.read(file, &[]);
+        }
+        assert_eq!(account.booked(), "c-7 60");
+    }
+}
+
+#[test]
 fn notified_wires_count_against_the_balance_and_against_an_entry_of_their_sum() {
     let other =
         invoice("CRDT", "", "#88").replace(">60<", ">70<").replace("INVOICE-1", "INVOICE-2");
