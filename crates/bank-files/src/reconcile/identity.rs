@@ -63,7 +63,9 @@ pub(super) fn identify<'a>(
 ) {
     let Some((stretch, lines)) = read(statement) else { return };
     let mut chain = Chain::around(known, &stretch);
-    let (mut fates, counted) = Pairing::new(known, &mut chain, &stretch, &lines).fates();
+    let mut pairing = Pairing::new(known, &mut chain, &stretch, &lines);
+    pairing.regroup(known, stretch.format);
+    let (mut fates, counted) = pairing.fates();
     if fates.iter().any(|it| matches!(it, Fate::New { .. })) {
         find_repeats(known, &mut chain, &stretch, &lines, &mut fates, &counted);
     }
@@ -266,6 +268,46 @@ impl<'a> Pairing<'a> {
         (self.lines.iter().enumerate().map(fate).collect(), self.counted)
     }
 
+    /// One file may list a batch's payments in it, and another as entries of their own under the batch's reference.
+    fn regroup(&mut self, known: &Known, format: Format) {
+        let mut groups = HashMap::<Mark, (Vec<&Movement>, Vec<(usize, &Line<'_>)>)>::new();
+        for (it, _) in self.sought.iter().filter(|(_, place)| *place != Place::Disputed) {
+            if let Some(mark) = it.looks.bank_reference {
+                groups.entry(mark).or_default().0.push(*it);
+            }
+        }
+        for (at, line) in self.unpaired() {
+            if let Some(group) = line.looks.bank_reference.and_then(|it| groups.get_mut(&it)) {
+                group.1.push((at, line));
+            }
+        }
+        for (movements, entries) in groups.into_values() {
+            let (old, new): (Vec<_>, Vec<_>) = match (&movements[..], &entries[..]) {
+                ([batch], [_, _, ..]) => (
+                    known.parts_of(&batch.id).map(|it| (it.amount, it.looks)).collect(),
+                    entries.iter().map(|(_, it)| (it.entry.amount, it.looks)).collect(),
+                ),
+                ([_, _, ..], [(_, batch)]) => (
+                    movements.iter().map(|it| (it.amount, it.looks)).collect(),
+                    batch.entry.parts.iter().map(|it| (it.amount, Looks::of(it, format))).collect(),
+                ),
+                _ => continue,
+            };
+            let sum: i128 = entries.iter().map(|(_, it)| it.entry.amount).sum();
+            if sum == movements.iter().map(|it| it.amount).sum::<i128>()
+                && movements.iter().all(|it| entries.iter().all(|(_, of)| of.days.meet(it.days)))
+                && are_same_payments(&old, new)
+            {
+                self.counted.extend(movements.iter().map(|it| it.id.clone()));
+                for (at, _) in entries {
+                    self.fates.get_mut(at).into_iter().for_each(|it| *it = Some(Fate::Counted));
+                }
+            }
+        }
+        let counted: HashSet<_> = self.counted.iter().collect();
+        self.sought.retain(|(it, _)| !counted.contains(&it.id));
+    }
+
     fn account_for_sought(&mut self) {
         for is_by_day in [true, false] {
             self.pair(is_by_day, |it| it.print);
@@ -401,6 +443,22 @@ impl<'a> Pairing<'a> {
         }
         self.sought.append(&mut rest);
     }
+}
+
+/// Whether each payment has its own counterpart, with its amount and with its reference, text or sender.
+fn are_same_payments(old: &[(i128, Looks)], mut new: Vec<(i128, Looks)>) -> bool {
+    let marks = |it: &Looks| [it.reference, it.text];
+    old.len() == new.len()
+        && old.iter().all(|(amount, one)| {
+            let found = new.iter().position(|(own, other)| {
+                let mut both = marks(one).into_iter().zip(marks(other));
+                own == amount
+                    && !one.contradict(other)
+                    && (one.party.is_some() && one.party == other.party
+                        || both.any(|(a, b)| a.is_some() && a == b))
+            });
+            found.map(|at| new.swap_remove(at)).is_some()
+        })
 }
 
 fn is_rival(movement: &Movement, place: &Place, line: &Line<'_>) -> bool {

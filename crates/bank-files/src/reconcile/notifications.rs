@@ -14,7 +14,7 @@ use super::identity::{CANDIDATES_MAX, Description, Descriptions};
 use super::plan::{Open, Planner, Verdict};
 use super::report::{Doubt, Kind};
 use super::rules::{Rules, Ruling};
-use crate::day::Day;
+use crate::day::{Day, Days};
 use crate::payouts::references_in;
 use crate::register::{Item, Known, Looks, Mark, Movement, Origin, Record, Share, Target};
 use crate::statement::{Entry, Statement};
@@ -38,12 +38,19 @@ pub(super) fn lend_details<'a>(
         }
     }
     for entry in &statement.entries {
-        let Some(reference) = Mark::of_reference(&entry.bank_reference) else { continue };
-        let alike = sums.get(&(entry.amount, Some(reference))).into_iter().flatten();
-        if let [(id, _)] = alike
-            .filter(|(_, days)| days.widened(WEEKEND_DAYS).meet(entry.date().into()))
-            .collect::<Vec<_>>()[..]
-        {
+        let reference = Mark::of_reference(&entry.bank_reference);
+        let fits = |(id, days): &&(String, Days)| {
+            if reference.is_some() {
+                return days.widened(WEEKEND_DAYS).meet(entry.date().into());
+            }
+            // A short reference may be a serial number, so it tells only within its day, and only for a batch.
+            let stated = descriptions.entry(id).filter(|it| !it.bank_reference.is_empty());
+            !entry.parts.is_empty()
+                && *days == Days::from(entry.date())
+                && stated.is_some_and(|it| it.bank_reference == entry.bank_reference)
+        };
+        let alike = sums.get(&(entry.amount, reference)).into_iter().flatten();
+        if let [(id, _)] = alike.filter(fits).collect::<Vec<_>>()[..] {
             batches::describe(
                 known,
                 id,

@@ -308,6 +308,52 @@ fn so_is_one_that_comes_again_in_a_batch() {
     }
 }
 
+/// A camt entry of 120.00. Without `references` it has no details, and else a payment of 60.00 for each.
+fn batch(bank_reference: &str, references: &[String]) -> String {
+    let details = references.iter().map(|it| {
+        format!("<TxDtls><Amt Ccy='EUR'>60</Amt><RmtInf><Ustrd>{it}</Ustrd></RmtInf></TxDtls>")
+    });
+    format!(
+        "<Ntry><Amt Ccy='EUR'>120</Amt><CdtDbtInd>CRDT</CdtDbtInd><Sts>BOOK</Sts><BookgDt><Dt>2027-03-09</Dt></BookgDt>\
+         <AcctSvcrRef>{bank_reference}</AcctSvcrRef><NtryDtls>{}</NtryDtls></Ntry>",
+        details.collect::<String>()
+    )
+}
+
+#[test]
+fn a_batch_is_found_as_single_entries_beside_a_new_wire() {
+    for is_batch_first in [true, false] {
+        let (mut account, mut download) = (Account::new(), Account::new());
+        let references = account.memory.references();
+        let singles = [(60, "NTRFNONREF//B1001", "#7"), (60, "NTRFNONREF//B1001", "#10")];
+        let batch = batch("B1001", &references[..2]);
+        let files = if is_batch_first {
+            let all = [singles[0], singles[1], (60, "NTRFNONREF//B1002", "#88")];
+            [account.camt(Some(120), &[batch]), download.statement(9, &all)]
+        } else {
+            let all = [batch, invoice("CRDT", "", "#88")];
+            [account.statement(9, &singles), download.camt(Some(180), &all)]
+        };
+        for file in &files {
+            account.read(file, &[]);
+        }
+        assert_eq!(account.memory.postings().len(), 3);
+    }
+}
+
+#[test]
+fn a_notification_itemises_an_entry_by_a_short_reference_only_on_its_day() {
+    for (own, day, count) in [("7", "03-09", 2), ("8", "03-09", 0), ("7", "03-08", 0)] {
+        let mut account = Account::new();
+        let references = account.memory.references();
+        let notice = account.camt(None, &[batch(own, &references[..2])]).replace("03-09", day);
+        let [notice, statement] = [notice, account.camt(Some(120), &[batch("7", &[])])]
+            .map(|text| File { name: text.len().to_string(), text, ..File::default() });
+        let (report, is_ok) = account.memory.reconcile(&[&notice, &statement]).unwrap();
+        assert_eq!((account.memory.postings().len(), is_ok), (count, count > 0), "{report}");
+    }
+}
+
 #[test]
 fn a_wire_that_is_reversed_is_never_spendable() {
     let wires = |text| {
