@@ -58,7 +58,53 @@ impl Sample {
         share: f64,
         product: &mut impl Product,
     ) -> Result<usize, String> {
-        let (rng, mut files, mut count) = (&mut StdRng::seed_from_u64(seed), Vec::new(), 0);
+        let rng = &mut StdRng::seed_from_u64(seed);
+        let (files, count) = self.changed(share, rng, product);
+        let (files, mut cancelled) = (Vec::from_iter(&files), BTreeMap::new());
+        let mut runs = files.chunks(rng.random_range(files.len() / 3..=files.len())).peekable();
+        // It is kept for the end, since a later run may pass over the same fault with exit code 0, which is worse.
+        let mut noticed = Ok(count);
+        while let Some(run) = runs.next() {
+            let (report, is_ok) = product.reconcile(run).unwrap();
+            trace(run, &report);
+            for it in report["cancelled"].as_array().into_iter().flatten() {
+                cancelled.insert(it["debit"].to_string(), it["amount"].as_i64().unwrap());
+            }
+            let coded = |fault| format!("exit code {}: {fault}", u8::from(!is_ok));
+            let is_off = shows_difference(&report);
+            let counts: fn(&str) -> bool = if is_off { |it| it != "fees" } else { |_| true };
+            match self.check_not_wrong(product, counts).map_err(coded) {
+                Err(fault) if is_ok => return Err(fault),
+                Err(fault) => noticed = Err(fault),
+                Ok(()) => {}
+            }
+            if noticed.is_err() {
+                continue;
+            }
+            if runs.peek().is_none() && !is_off {
+                self.check_listed(product, &report, cancelled.values().sum()).map_err(coded)?;
+            }
+            // Somebody accepts the proposals unread. The fallbacks may then get what is not theirs, and no customer may.
+            if let Some(list) = report["proposals"]
+                .as_str()
+                .filter(|_| runs.peek().is_none() && seed.is_multiple_of(4))
+            {
+                product.accept_next(list);
+                trace(&[], &product.reconcile(run).unwrap().0);
+                self.check_not_wrong(product, |it| it.starts_with("c-"))
+                    .map_err(|it| format!("once accepted: {it}"))?;
+            }
+        }
+        noticed
+    }
+
+    fn changed(
+        &self,
+        share: f64,
+        rng: &mut StdRng,
+        product: &mut impl Product,
+    ) -> (Vec<File>, usize) {
+        let (mut files, mut count) = (Vec::new(), 0);
         for file in &self.files {
             let (text, changes) = change(&file.text, share, rng);
             let changed = File { name: file.name.clone(), text, ..File::default() };
@@ -82,33 +128,7 @@ impl Sample {
                 count += 1;
             }
         }
-        let (files, mut cancelled) = (Vec::from_iter(&files), BTreeMap::new());
-        let mut runs = files.chunks(rng.random_range(files.len() / 3..=files.len())).peekable();
-        while let Some(run) = runs.next() {
-            let (report, is_ok) = product.reconcile(run).unwrap();
-            trace(run, &report);
-            for it in report["cancelled"].as_array().into_iter().flatten() {
-                cancelled.insert(it["debit"].to_string(), it["amount"].as_i64().unwrap());
-            }
-            let coded = |fault| format!("exit code {}: {fault}", u8::from(!is_ok));
-            let is_off = shows_difference(&report);
-            let counts: fn(&str) -> bool = if is_off { |it| it != "fees" } else { |_| true };
-            self.check_not_wrong(product, counts).map_err(coded)?;
-            if runs.peek().is_none() && !is_off {
-                self.check_listed(product, &report, cancelled.values().sum()).map_err(coded)?;
-            }
-            // Somebody accepts the proposals unread. The fallbacks may then get what is not theirs, and no customer may.
-            if let Some(list) = report["proposals"]
-                .as_str()
-                .filter(|_| runs.peek().is_none() && seed.is_multiple_of(4))
-            {
-                product.accept_next(list);
-                trace(&[], &product.reconcile(run).unwrap().0);
-                self.check_not_wrong(product, |it| it.starts_with("c-"))
-                    .map_err(|it| format!("once accepted: {it}"))?;
-            }
-        }
-        Ok(count)
+        (files, count)
     }
 
     fn check_not_wrong(

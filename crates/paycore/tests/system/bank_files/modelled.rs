@@ -209,7 +209,8 @@ fn modelled_months_end_as_at_the_bank() {
 
 /// `PAYCORE_RELEASED` is the last release that booked by a wire's text.
 mod released {
-    use super::{PathBuf, change_blindly, run};
+    use super::bank::Bank;
+    use super::{FIRST_DAY, PathBuf, change_blindly, run};
 
     const SEEDS: std::ops::Range<u64> = 0..5;
 
@@ -220,7 +221,11 @@ mod released {
     #[test]
     #[ignore = "needs PAYCORE_RELEASED; run by hand"]
     fn blind_changes_find_its_faults() {
-        let mut faults = (0..40).filter_map(|seed| change_blindly(seed, &program()).err());
+        // A careless bank's month has findings even without a change, and so seldom ends with exit code 0.
+        let is_careful =
+            |seed: &u64| Bank::new(*seed, FIRST_DAY, Vec::new()).habits.keeps_references;
+        let mut faults =
+            (0..60).filter(is_careful).filter_map(|seed| change_blindly(seed, &program()).err());
         assert!(faults.any(|it| it.starts_with("exit code 0")));
     }
 
