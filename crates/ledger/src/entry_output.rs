@@ -1,8 +1,6 @@
 //! What the ledger collects while it applies one log entry.
 
-use std::sync::Arc;
-
-use crate::accounts::protection::DecodedRecord;
+use crate::accounts::signatures::Signer;
 use crate::model::event::Numbering;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::{Key, ScopedKey};
@@ -40,8 +38,8 @@ pub(crate) struct EntryOutput {
     pub(crate) author: Author,
     /// While a request is executed: its device signature.
     pub(crate) signed: Option<Signed>,
-    /// The record in which a signature's key was last found: its bytes, and their decoded form.
-    pub(crate) signer: Option<(Arc<[u8]>, DecodedRecord)>,
+    /// The record in which a signature's key was last found.
+    pub(crate) signer: Option<Signer>,
     /// While a request is executed: its [`crate::Attachments::owner`].
     pub(crate) owner: Option<u128>,
     /// While a command runs: its request's idempotency key.

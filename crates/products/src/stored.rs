@@ -45,9 +45,11 @@ macro_rules! layout {
             ) -> Result<(), bincode::error::EncodeError> {
                 $(bincode::Encode::encode(&$front, encoder)?;)?
                 $(bincode::Encode::encode(&self.$always, encoder)?;)*
+                // With a numbered field every section is written, so none is compared with its default.
+                let has_numbered = $($(!$crate::stored::is_default(&self.$numbered) ||)+)? false;
                 let mut is_filled = [
-                    $($($(self.$flag ||)?)? $(!$crate::stored::is_default(&self.$field))||+,)*
-                    $($(!$crate::stored::is_default(&self.$numbered))||+)?
+                    $(has_numbered || $($(self.$flag ||)?)? $(!$crate::stored::is_default(&self.$field))||+,)*
+                    has_numbered
                 ]
                 .into_iter();
                 $(

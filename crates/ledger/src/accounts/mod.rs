@@ -25,7 +25,7 @@ pub(crate) mod payment_meter;
 pub(crate) mod plain_transfer;
 pub(crate) mod protection;
 mod reverse;
-mod signatures;
+pub(crate) mod signatures;
 pub(crate) mod system_rows;
 pub(crate) mod total_changes;
 pub(crate) mod transfer;

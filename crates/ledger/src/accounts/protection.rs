@@ -459,7 +459,8 @@ impl Ledger {
 
     fn record_of(&self, wallet: &Account) -> Option<(&'static dyn Guard, Order)> {
         let guard = self.products.guard()?;
-        let record = self.orders.get(&guard.record(wallet.tenant, wallet.id))?;
-        Some((guard, record.clone()))
+        let known = self.signer_record(wallet.tenant, wallet.id);
+        let id = known.unwrap_or_else(|| guard.record(wallet.tenant, wallet.id));
+        Some((guard, self.orders.get(&id)?.clone()))
     }
 }

@@ -9,12 +9,21 @@ use std::sync::Arc;
 
 use crate::accounts::protection::DecodedRecord;
 use crate::ledger::Ledger;
-use crate::model::id::AccountId;
+use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::plant::Plant;
 use crate::protocol::batch::{Request, SIGNED_MS_MAX, Signature, Signed};
 use crate::protocol::rejection::Rejection;
+
+/// A wallet's record as the check of a signature has found it, so that the debit need not derive its id or decode it again.
+#[derive(Debug)]
+pub(crate) struct Signer {
+    wallet: (TenantId, AccountId),
+    record: OrderId,
+    body: Arc<[u8]>,
+    decoded: DecodedRecord,
+}
 
 impl Request {
     #[inline]
@@ -38,10 +47,12 @@ impl Ledger {
         }
         self.output.signer = self.products.guard().and_then(|guard| {
             let record = self.orders.get(&guard.record(request.tenant, signed.wallet))?;
-            Some((
-                Arc::clone(&record.body),
-                guard.with_device_key(record, signed, &request.command)?,
-            ))
+            Some(Signer {
+                wallet: (request.tenant, signed.wallet),
+                record: record.id,
+                body: Arc::clone(&record.body),
+                decoded: guard.with_device_key(record, signed, &request.command)?,
+            })
         });
         if self.output.signer.is_some() || !self.is_here(&signed.wallet) {
             Ok(())
@@ -52,8 +63,13 @@ impl Ledger {
 
     /// What the last check of a signature has decoded, if that is this record and it has not changed since.
     pub(crate) fn take_signer(&mut self, record: &Order) -> Option<DecodedRecord> {
-        let signer = self.output.signer.take_if(|(body, _)| Arc::ptr_eq(body, &record.body));
-        signer.map(|(_, decoded)| decoded)
+        let signer = self.output.signer.take_if(|it| Arc::ptr_eq(&it.body, &record.body));
+        signer.map(|it| it.decoded)
+    }
+
+    /// The id of a wallet's record, if the last check of a signature has derived it.
+    pub(crate) fn signer_record(&self, tenant: TenantId, wallet: AccountId) -> Option<OrderId> {
+        self.output.signer.as_ref().filter(|it| it.wallet == (tenant, wallet)).map(|it| it.record)
     }
 
     /// Lets the rules see the request's signature. [`Self::end_signed`] must follow its execution.

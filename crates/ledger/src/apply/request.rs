@@ -152,8 +152,8 @@ impl Ledger {
         }
         // The outcome of a key from before the retention cut-off may have been deleted.
         let cut_off = self.retention.cut_off();
-        let is_too_old = |made| cut_off > Time(0) && made < cut_off.plus_ms(KEY_SKEW_MS);
-        if request.key.time().is_some_and(is_too_old) {
+        let is_too_old = |made| made < cut_off.plus_ms(KEY_SKEW_MS);
+        if cut_off > Time(0) && request.key.time().is_some_and(is_too_old) {
             return Err(answer(Err(Rejection::KeyTooOld { cut_off })));
         }
         Ok(())

@@ -283,20 +283,25 @@ impl Ledger {
         }
         self.channels.set_preface(None);
         if let (Ok(_), Some((stored, index))) = (executed, new) {
-            self.store_annotation(*object, value);
-            self.cache_greeting(*object, value);
+            self.store_new_annotation(*object, value);
             let entry = IndexEntry { object: *object, subject: request.command.subject() };
             self.index_pairs(stored, *index, entry, &Annotation::default());
         }
     }
 
-    fn cache_greeting(&mut self, object: Annotated, value: &[u8]) {
+    /// An envelope's greeting also stays in memory for its claims, and shares its bytes with the stored record.
+    fn store_new_annotation(&mut self, object: Annotated, value: &[u8]) {
         if let Annotated::Order(order) = object
             && ObjectType::of_order(order) == Some(ObjectType::Envelope)
             && value.len() <= GREETING_BYTES_MAX
             && let Some(key) = StoredAnnotation::ciphertext(value).and_then(KeyId::of)
         {
-            self.orders.note_greeting(order, Greeting { value: SharedValue::new(value), key });
+            let value = SharedValue::new(value);
+            self.add_shared_child(object.parent(), &value);
+            self.orders.note_annotated(order, true);
+            self.orders.note_greeting(order, Greeting { value, key });
+        } else {
+            self.store_annotation(object, value);
         }
     }
 
@@ -374,6 +379,9 @@ impl Ledger {
         entry: IndexEntry,
         before: &Annotation,
     ) {
+        if annotation.metadata().is_empty() {
+            return;
+        }
         let mut bytes = Vec::with_capacity(40);
         codec::put_cold(&entry, &mut bytes);
         let is_untagged = tags.is_empty() && *is_erasable && self.has(Feature::UntaggedMetadata);

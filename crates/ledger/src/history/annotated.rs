@@ -107,11 +107,11 @@ impl StoredAnnotation {
         if author.cipher == Cipher::Plain {
             return self.bytes();
         }
-        let (references, personal) = self.annotation.clone().split_references();
+        let (references, personal) = self.annotation.split_references();
         let references = Self { tenant: self.tenant, annotation: references };
         let Some(key) = &author.key else { return references.bytes() };
         let (mut plain, mut value) = (Vec::with_capacity(64), Vec::with_capacity(128));
-        codec::put_cold(&personal, &mut plain);
+        codec::put_cold::<Annotation>(&personal, &mut plain);
         plain.extend(tags.iter().flat_map(|tag| tag.0));
         if let Ok(count @ 1..) = u8::try_from(parties.len()) {
             value.extend([PARTIES, count]);

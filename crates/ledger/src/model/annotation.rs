@@ -3,6 +3,7 @@
 //! An [`Annotation`] is within its limits by construction, also when it is decoded. Its pairs are
 //! sorted by key, so equal annotations have equal bytes and equal fingerprints.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use bincode::de::Decoder;
@@ -132,13 +133,19 @@ impl Annotation {
 
     /// Keeps only what an erasure leaves.
     pub fn erase(&mut self) {
-        *self = std::mem::take(self).split_references().0;
+        self.memo = String::new();
+        self.metadata.retain(|key, _| !Self::is_personal(key));
     }
 
     /// Splits it into what an erasure leaves, and the rest.
-    pub(crate) fn split_references(mut self) -> (Self, Self) {
-        let references = REFERENCE_KEYS.iter().filter_map(|key| self.metadata.remove_entry(*key));
-        (Self { memo: String::new(), metadata: references.collect() }, self)
+    pub(crate) fn split_references(&self) -> (Self, Cow<'_, Self>) {
+        if self.metadata.is_empty() {
+            return (Self::default(), Cow::Borrowed(self));
+        }
+        let mut rest = self.clone();
+        let references = REFERENCE_KEYS.iter().filter_map(|key| rest.metadata.remove_entry(*key));
+        let metadata = references.collect();
+        (Self { memo: String::new(), metadata }, Cow::Owned(rest))
     }
 
     /// Undoes [`Self::split_references`].

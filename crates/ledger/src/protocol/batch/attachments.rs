@@ -141,7 +141,7 @@ pub struct Attached {
 }
 
 impl Attached {
-    const fn new(attachments: Attachments, command: Command) -> Self {
+    pub(super) const fn new(attachments: Attachments, command: Command) -> Self {
         Self { subject: command.subject(), operation: command.operation(), attachments, command }
     }
 

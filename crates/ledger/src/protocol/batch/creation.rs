@@ -10,7 +10,9 @@ use crate::model::amount::Currency;
 use crate::model::annotation::Annotation;
 use crate::model::id::OrderId;
 use crate::model::key::{Operation, ScopedKey};
-use crate::protocol::batch::{Command, Request, SEED_BYTES, command_fingerprint};
+use crate::protocol::batch::{
+    Attached, Attachments, Command, Request, SEED_BYTES, command_fingerprint,
+};
 
 /// The fields of a [`Command::Make`], and its annotation.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -34,17 +36,17 @@ impl Creation {
     pub(crate) fn request(&self, payment: &Request) -> (Request, u128) {
         let Self { order, currency, terms, seed, annotation } = self.clone();
         let command = Command::Make { order, currency, terms, seed };
-        let mut request = Request { key: payment.key, tenant: payment.tenant, command };
-        let mut bytes = Vec::with_capacity(128);
-        if annotation.is_empty() {
-            codec::put_hot(&request.command, &mut bytes);
+        let (fingerprint, command) = if annotation.is_empty() {
+            let mut bytes = Vec::with_capacity(128);
+            codec::put_hot(&command, &mut bytes);
+            (command_fingerprint(&command, &bytes), command)
         } else {
-            // The fingerprint of a command with attachments does not use its bytes.
-            let tags = payment.command.attachments().and_then(|it| it.pair_tags.clone());
-            request.attach(|it| (it.annotation, it.pair_tags) = (annotation, tags));
-        }
-        let fingerprint = command_fingerprint(&request.command, &bytes);
-        (request, fingerprint)
+            let pair_tags = payment.command.attachments().and_then(|it| it.pair_tags.clone());
+            let attachments = Attachments { annotation, pair_tags, ..Attachments::default() };
+            let attached = Box::new(Attached::new(attachments, command));
+            (attached.fingerprint(), Command::Attached(attached))
+        };
+        (Request { key: payment.key, tenant: payment.tenant, command }, fingerprint)
     }
 }
 

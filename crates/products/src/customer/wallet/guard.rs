@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::{
     AccountKind, Amount, ApprovedDebit, Debit, DebitId, Order, OrderId, Present, RefusedDebit,
-    Rejection, Time,
+    Rejection, Time, codec,
 };
 
 use super::Outgoing;
@@ -22,6 +22,9 @@ const REVOCABLE_MAX: usize = 32;
 
 /// How long a debit is remembered past its deadline, because a timer can be late.
 const GRACE_MS: u64 = 60 * 60 * 1_000;
+
+/// Room for what one debit usually adds to a record, so that its encoding is not moved while it is written.
+const GROWTH_BYTES: usize = 256;
 
 /// A counted debit that may come back.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -61,7 +64,9 @@ pub(crate) fn approve(
         let debit = Revocable { id, until: until.plus_ms(GRACE_MS), counted };
         remember(&mut body.wallet.revocable, debit);
     }
-    Ok(ApprovedDebit { body: encode(&*body), event: consent.event, flag })
+    let mut bytes = Vec::with_capacity(record.body.len().saturating_add(GROWTH_BYTES));
+    codec::put_hot(&*body, &mut bytes);
+    Ok(ApprovedDebit { body: bytes, event: consent.event, flag })
 }
 
 fn outgoing(debit: &Debit, requested: Amount, present: Present<'_>) -> Outgoing {
