@@ -39,6 +39,7 @@ export const ERRORS: Record<string, string> = {
   TOO_MANY_CARDS: '每个账户最多绑定 16 张卡。',
   CARD_VERIFICATION_NEEDED: '受保护的钱包须先验证持卡人才能绑卡。',
   CARDS_WAITING: '系统正在核对银行卡交易，请稍后重试。',
+  KEPT_IN_WALLET: '银行卡已扣款，但收款方未收到，款项已存入零钱。请改用零钱支付。',
   POSSIBLE_REPEAT: '这张卡可能已支付过这笔金额，请先查看银行卡账单和零钱余额。',
   BANK_SILENT: '银行没有响应，请稍后重试。',
   RISK_DENIED: '风控拒绝了该请求。',

@@ -27,11 +27,14 @@ const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
     .with_max_delay(Duration::from_millis(200))
     .without_max_times();
 
+/// `None` until the bank has answered.
+type Verdict = Option<Result<(), Rejection>>;
+
 impl Api {
     /// Waits for the debit that a posted request has started for this payer. With `no_wait`, only a retry looks, and only once.
     ///
     /// # Errors
-    /// `PAYMENT_DECLINED` if it has failed, and `OUTCOME_UNKNOWN` if the deadline comes first.
+    /// `PAYMENT_DECLINED` or `KEPT_IN_WALLET` if it has failed, and `OUTCOME_UNKNOWN` if the deadline comes first.
     pub(crate) async fn await_card(
         &self,
         tenant: TenantId,
@@ -41,7 +44,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<v1::Posted, Status> {
         let debit = debit_of(&posted, payer.slot()).ok_or_else(unknown)?;
-        let result = |order: &Order, _| repayment::is_debited(order);
+        let result = |order: &Order, _| debit_result(order);
         Box::pin(self.await_order(tenant, debit, result, posted, no_wait, deadline)).await
     }
 
@@ -76,9 +79,9 @@ impl Api {
         };
         let made = self.reads.own_order(grant.tenant, id, ReadOptions::fresh(deadline)).await?;
         let debit = made.filter(|order| repayment::Body::of(order).terms.from.is_some());
-        match debit.as_ref().map(repayment::is_debited) {
-            None | Some(Some(true)) => Ok(outcome),
-            Some(Some(false)) => Ok(declined(id, posted).into()),
+        match debit.as_ref().map(debit_result) {
+            None | Some(Some(Ok(()))) => Ok(outcome),
+            Some(Some(Err(why))) => Ok(failed(why, id, posted).into()),
             Some(None) => Err(under_way(id)),
         }
     }
@@ -87,7 +90,7 @@ impl Api {
         &self,
         tenant: TenantId,
         id: OrderId,
-        result: fn(&Order, Time) -> Option<bool>,
+        result: fn(&Order, Time) -> Verdict,
         posted: v1::Posted,
         no_wait: bool,
         deadline: Instant,
@@ -98,11 +101,10 @@ impl Api {
             read.ok().and_then(|(order, now, _)| result(&order, now))
         };
         if no_wait {
-            let has_failed = posted.replayed && look().await == Some(false);
-            return if has_failed {
-                Err(status::rejected(declined(id, &posted)))
-            } else {
-                Ok(posted)
+            let verdict = if posted.replayed { look().await } else { None };
+            return match verdict {
+                Some(Err(why)) => Err(status::rejected(failed(why, id, &posted))),
+                Some(Ok(())) | None => Ok(posted),
             };
         }
         for pause in PAUSES.build() {
@@ -112,8 +114,8 @@ impl Api {
             }
             sleep(pause).await;
             match look().await {
-                Some(true) => return Ok(posted),
-                Some(false) => return Err(status::rejected(declined(id, &posted))),
+                Some(Ok(())) => return Ok(posted),
+                Some(Err(why)) => return Err(status::rejected(failed(why, id, &posted))),
                 None => {}
             }
         }
@@ -128,22 +130,36 @@ fn debit_of(posted: &v1::Posted, slot: Slot) -> Option<OrderId> {
     Some(ledger::Posted { transfer, at }.made(AccountKind::Repayment, slot))
 }
 
+fn debit_result(order: &Order) -> Verdict {
+    if repayment::is_debited(order)? {
+        return Some(Ok(()));
+    }
+    let is_kept = repayment::Body::of(order).is_kept_after_restore();
+    Some(Err(if is_kept { Rejection::KeptInWallet } else { Rejection::PaymentDeclined }))
+}
+
 /// The customer has paid even while the money waits in the order for a frozen merchant.
-fn is_collected(order: &Order, now: Time) -> Option<bool> {
+fn is_collected(order: &Order, now: Time) -> Verdict {
     let body = service_order::Body::read(order)?;
     let is_paid = body.paid_by.is_some() || body.state(now) == ServiceOrderState::Done;
-    (is_paid || !body.is_collecting()).then_some(is_paid)
+    let result = if is_paid { Ok(()) } else { Err(Rejection::PaymentDeclined) };
+    (is_paid || !body.is_collecting()).then_some(result)
 }
 
 fn id_of(order: OrderId) -> String {
     counter_name(order.payee()).rsplit('/').next().unwrap_or_default().to_owned()
 }
 
-fn declined(order: OrderId, posted: &v1::Posted) -> v1::Rejected {
+fn failed(why: Rejection, order: OrderId, posted: &v1::Posted) -> v1::Rejected {
     let id = id_of(order);
+    let message = if why == Rejection::PaymentDeclined {
+        format!("the payment of {id} was declined or returned")
+    } else {
+        why.to_string()
+    };
     v1::Rejected {
-        code: Rejection::PaymentDeclined.code().to_owned(),
-        message: format!("the payment of {id} was declined or returned"),
+        code: why.code().to_owned(),
+        message,
         metadata: [("payment".to_owned(), id), ("transfer".to_owned(), posted.transfer.clone())]
             .into(),
         replayed: posted.replayed,

@@ -91,6 +91,7 @@ impl Ledger {
     ) {
         let has_unnamed = !self.has(Feature::CardRecovery);
         self.raise_restored(Feature::CardRecovery, restored_at);
+        self.derive_note_key();
         for (bank, is_configured) in banks {
             let before = self.directory.card_gate(bank);
             let epoch = before.map_or(0, |gate| gate.epoch);

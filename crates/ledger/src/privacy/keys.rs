@@ -61,6 +61,10 @@ impl Keys {
         self.head.seed.is_some()
     }
 
+    pub(super) fn derive_from_seed(&self, purpose: Purpose) -> Option<Secret> {
+        Some(Secret(self.head.seed?.derive(purpose, &[])))
+    }
+
     pub(super) fn needs_entropy(&self, now: Time) -> bool {
         !self.is_seeded() || (self.head.has_new_keys && self.head.seeded_at.plus_ms(SEED_MS) <= now)
     }

@@ -52,11 +52,20 @@ impl Ledger {
         if !self.has(Feature::Erasure) {
             return Err(Rejection::InvalidCommand);
         }
+        self.derive_note_key();
         self.keys.add_entropy(entropy, self.now);
-        if self.needs_note_key() {
-            self.keep_note_key(Secret(entropy.derive(cipher::Purpose::Notes, &[])));
-        }
+        self.derive_note_key();
         Ok(())
+    }
+
+    /// The key of bank payments' notes follows from the seed that the meta group had before the raise, if it had one. So a backup from
+    /// before the raise can read the notes of later payments.
+    pub(crate) fn derive_note_key(&mut self) {
+        if self.needs_note_key()
+            && let Some(key) = self.keys.derive_from_seed(cipher::Purpose::Notes)
+        {
+            self.keep_note_key(key);
+        }
     }
 
     #[must_use]

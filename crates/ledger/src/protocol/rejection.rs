@@ -1123,6 +1123,10 @@ generate::rejections! {
             /// When the card takes this amount again.
             until: Time,
         },
+        #[code("KEPT_IN_WALLET", 871, PRECONDITION)]
+        #[error("the card was debited, but a restore has lost the payment and its payee has not taken it since; the money is in the wallet")]
+        #[action("Do not use the card again. Pay from the wallet, with a new idempotency key.")]
+        KeptInWallet,
     }
 }
 

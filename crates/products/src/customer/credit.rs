@@ -19,7 +19,7 @@ use crate::model::calendar::BusinessDate;
 use crate::model::card::CardId;
 use crate::model::ids::record_id;
 use crate::model::rate::Fee;
-use crate::repayment::{Bank, BankCard, Repeat, check_repeat, doubted_debits};
+use crate::repayment::{Bank, BankCard, Repeat, check_repeat, doubted_debits, wake_waiting};
 use crate::risk::{Kind, Source};
 use crate::tables::{Cards, Payments};
 
@@ -145,6 +145,10 @@ impl<'a> Borrower<'a> {
         };
         if !matches!(usage, CreditUse::Repayment { .. } | CreditUse::Autopay(_)) {
             body.findings.check_age(self.line.tenant, present)?;
+        }
+        if matches!(usage, CreditUse::Draw(None, _)) {
+            // It may repeat a lost draw to a card.
+            self.events.extend(wake_waiting(self.account, self.line.id, present));
         }
         let card = usage.card().map(|card| payers_card(&body, card)).transpose()?;
         if let Some(card) = &card {

@@ -22,7 +22,7 @@ use crate::model::birth_date::BirthDate;
 use crate::model::card::CardId;
 use crate::model::closure::holds_money;
 use crate::model::restore::held_until;
-use crate::repayment::{Ended, Lost};
+use crate::repayment::{Ended, Lost, wake_waiting};
 use crate::tables::Cards;
 use crate::tables::tariff::DAY_MAX;
 
@@ -105,8 +105,14 @@ impl Product for Customers {
                 {
                     return Err(Rejection::AccountErased);
                 }
+                let account = body.account;
                 let step = ask(body, action, order, present)?;
-                Ok(if may_lose_card { cards::release_lost_cards(step, order) } else { step })
+                if !may_lose_card {
+                    return Ok(step);
+                }
+                // After a restore, the card's lost payments may be waiting for this customer.
+                let woken = wake_waiting(account, order.id, present);
+                Ok(cards::release_lost_cards(step, order).with_all(woken))
             }
             Trigger::Received { message: [], .. } => Ok(Body::of(order).retire(order, present)),
             Trigger::Received { from, message } if from.is_handle() => {

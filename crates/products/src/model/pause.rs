@@ -24,6 +24,11 @@ pub(crate) fn look_after(since: Time, now: Time) -> Time {
     now.plus_ms((now.0.saturating_sub(since.0) / 8).clamp(LOOK_MS_MIN, LOOK_MS_MAX))
 }
 
+/// The same without an upper bound, for an order that may wait for months and is woken by what it expects.
+pub(crate) fn look_seldom(since: Time, now: Time) -> Time {
+    now.plus_ms((now.0.saturating_sub(since.0) / 8).max(LOOK_MS_MIN))
+}
+
 /// The time for which debts stand still.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DebtPause {

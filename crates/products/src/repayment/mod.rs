@@ -4,6 +4,7 @@
 mod course;
 mod credit;
 mod level;
+mod liens;
 mod note;
 mod order;
 mod orphans;
@@ -31,7 +32,7 @@ pub(crate) use suspense::pay_through;
 pub use suspense::{clearing, correction, uncollected};
 pub(crate) use under_way::is_under_way;
 pub use unnoted::{DOUBT_MS, Unnoted};
-pub(crate) use unnoted::{Repeat, check_repeat, doubted_debits};
+pub(crate) use unnoted::{Repeat, check_repeat, doubted_debits, wake_waiting};
 
 pub use crate::event::repayment::{Kind, State};
 pub use crate::model::ids::clearing_id;

@@ -38,7 +38,7 @@ use crate::repayment::note::Note;
 use crate::repayment::recovery::{self, Lost, Recovery};
 use crate::repayment::refunds::{self, Refunds};
 use crate::repayment::unnoted::{self, Unnoted};
-use crate::repayment::{credit, orphans, settlement, suspense, under_way};
+use crate::repayment::{credit, liens, orphans, settlement, suspense, under_way};
 use crate::tables::Cards;
 use crate::tables::tariff::Funding;
 
@@ -488,35 +488,44 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             let has_it = refused.is_none() && !body.is_refused();
             Ok(waits.unwrap_or_else(|| paid(body, has_it, now)))
         }
-        Trigger::Refused(why) => {
-            let mut body = Body::of(order);
-            if body.is_refused() {
-                body.recovery.drop_claims(u64::MAX);
-            }
-            if let Some(step) = orphans::await_payee(&body, why, now) {
-                return Ok(step);
-            }
-            // A refund could not leave the account.
-            if body.course.is_some_and(|course| course.state() == State::Done) {
-                return Ok(refunds::wait(body, now));
-            }
-            if refunds::is_returning(order, &body, present) {
-                return Ok(refunds::keep_in_account(body, now));
-            }
-            // The order becomes due in the next millisecond, not in this entry.
-            Ok(paid(body, false, now.plus_ms(1)))
-        }
+        Trigger::Refused(why) => Ok(on_refusal(order, why, present)),
         Trigger::Received { .. } | Trigger::Undelivered { .. }
             if present.has(Feature::CardRecovery) =>
         {
             recovery::receive(order, trigger, present)
         }
         Trigger::Received { .. } | Trigger::Undelivered { .. } => Err(Rejection::InvalidCommand),
+        Trigger::Told([]) if present.has(Feature::CardRecovery) => {
+            Ok(recovery::wake(order, &Body::of(order), now))
+        }
         Trigger::Told(said) if suspense::uncollected(order).is_some() => {
             suspense::paid_through(order, said, now)
         }
         Trigger::Told(said) => refunds::arrived(Body::of(order), said, now),
     }
+}
+
+/// The step in place of one at a deadline that the ledger has refused.
+fn on_refusal(order: &Order, why: Rejection, present: Present<'_>) -> Step {
+    let (mut body, now) = (Body::of(order), present.now);
+    if body.recovery.is_doubt || body.recovery.keeps_refunds {
+        return Step::wait(now.plus_ms(PAY_MS));
+    }
+    if body.is_refused() {
+        body.recovery.drop_claims(u64::MAX);
+    }
+    if let Some(step) = orphans::await_payee(&body, why, now) {
+        return step;
+    }
+    // A refund could not leave the account.
+    if body.course.is_some_and(|course| course.state() == State::Done) {
+        return refunds::wait(body, now);
+    }
+    if refunds::is_returning(order, &body, present) {
+        return refunds::keep_in_account(body, now);
+    }
+    // The order becomes due in the next millisecond, not in this entry.
+    paid(body, false, now.plus_ms(1))
 }
 
 fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
@@ -642,10 +651,11 @@ fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<S
 
 /// Applies a bank's report. A duplicate, or a report after the order has ended, changes nothing.
 fn hear(order: &Order, side: Bank, word: Word, present: Present<'_>) -> Result<Step, Rejection> {
-    if order.ended_at.is_some() {
+    let body = Body::of(order);
+    if order.ended_at.is_some() || body.is_unbooked() {
         return Ok(Step::unchanged(order));
     }
-    hear_in(order, Body::of(order), side, word, present)
+    hear_in(order, body, side, word, present)
 }
 
 pub(super) fn hear_in(
@@ -797,6 +807,9 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Step {
         return step;
     }
     let Some(course) = body.course else {
+        if body.recovery.is_doubt && now < body.until {
+            return liens::secure(order, &body, present);
+        }
         if body.recovery.is_doubt {
             return Step::END.post(unnoted::release(order, &body));
         }

@@ -1,18 +1,21 @@
 //! A [recovered](super::recovery) payment whose wallet, credit line or payee the restore has lost too.
 //!
-//! Clients create those again, but only after the recovery. So the payment waits for them, for a day. It tries again from time to
-//! time, and at once when its own call is replayed. Until it has its wallet or line, it books nothing. While it waits for a payee, its
-//! money is in the wallet, which cannot pay that payee in another way.
+//! Clients create those again, but only after the recovery. So the payment waits for them. It tries again from time to time, and at once
+//! when its own call is replayed or its customer binds a card.
 //!
-//! After that day it takes the way that is left: unclaimed funds or suspense without a wallet, and the wallet without a line or payee.
+//! Until it has its wallet or line, it books nothing. It waits for them as long as its key is kept, so that no replay reports money that
+//! went elsewhere. It then ends in unclaimed funds or suspense, or passes through the wallet.
+//!
+//! For a payee it waits a day, since an order that has expired looks like one that is missing. Its money is in the wallet meanwhile,
+//! which cannot pay that payee in another way, and stays there afterwards.
 
-use ledger::{AccountId, OrderId, Present, Rejection, Step, Time};
+use ledger::{AccountId, Order, OrderId, Present, RETENTION_MS, Rejection, Step, Time};
 
 use super::order::{Body, DAY_MS};
+use super::recovery::drawable;
+use super::unnoted;
 use crate::event::repayment::{Kind, State};
-use crate::model::pause::look_after;
-
-const PATIENCE_MS: u64 = DAY_MS;
+use crate::model::pause::look_seldom;
 
 /// A try at another shard's payee shows in the wallet's statement. So the delay starts at this, and doubles.
 const FIRST_TRY_MS: u64 = 60 * 1_000;
@@ -39,12 +42,16 @@ impl Body {
 
     /// Until when it refuses payments like itself. One that no call has made has no key, and has yet to tell the customer record.
     pub(super) fn refuses_repeats_until(&self) -> Option<Time> {
-        let is_waiting = self.recovery.is_orphan && self.course.is_none();
-        (is_waiting && self.receipt.is_none()).then(|| self.patience_ends())
+        (self.is_unbooked() && self.receipt.is_none()).then(|| self.patience_ends())
+    }
+
+    /// Whether it waits for its wallet or its line.
+    pub(super) const fn is_unbooked(&self) -> bool {
+        self.recovery.is_orphan && self.course.is_none()
     }
 
     const fn patience_ends(&self) -> Time {
-        self.recovery.at.plus_ms(PATIENCE_MS)
+        self.recovery.at.plus_ms(if self.course.is_some() { DAY_MS } else { RETENTION_MS })
     }
 
     /// Whether it may wait for what has answered with this rejection. An order that is missing gives the same as one that is closed.
@@ -58,13 +65,22 @@ impl Body {
 }
 
 /// Whether a payment that has not begun must wait for its wallet. A debit also waits for the end of a freeze, which may be lost too.
-/// A payout that has waited goes on to wait for its money. A schedule or a collection waits for the customer record, which must hear of it.
+/// A payout that has waited goes on to wait for its money: on the first day, and while a debit waits. A schedule or a collection waits for the customer record, which must hear of it.
 /// A refund never waits, or the merchant's repeat could overtake it.
-pub(super) fn awaits_wallet(body: &Body, present: Present<'_>, drawable: u64) -> bool {
+pub(super) fn awaits_wallet(order: &Order, body: &Body, present: Present<'_>) -> bool {
     let Body { terms, recovery, .. } = body;
+    let has_money =
+        |wallet| terms.whole().is_ok_and(|it| it.minor() <= drawable(Some(wallet), order));
+    let is_debit = |other: Body| {
+        other.is_unbooked() && other.terms.from.is_some() && other.terms.lender().is_none()
+    };
+    let expects_money = || {
+        present.now < recovery.at.plus_ms(DAY_MS)
+            || unnoted::waiting(terms.account, present).map(Body::of).any(is_debit)
+    };
     let is_ready = present.account(terms.account).is_some_and(|wallet| match terms.from {
         Some(_) => !wallet.freezes.stops_debit(),
-        None => !recovery.is_orphan || terms.whole().is_ok_and(|it| it.minor() <= drawable),
+        None => !recovery.is_orphan || has_money(wallet) || !expects_money(),
     });
     let record = terms.customer().filter(|_| body.receipt.is_none());
     let has_record = record.is_none_or(|(record, _)| present.open_order(record).is_some());
@@ -77,7 +93,7 @@ pub(super) fn awaits_wallet(body: &Body, present: Present<'_>, drawable: u64) ->
 /// The step of a payment that waits for its wallet or its line.
 pub(super) fn wait(mut body: Body, now: Time) -> Step {
     body.recovery.is_orphan = true;
-    body.step(look_after(body.recovery.at, now).min(body.patience_ends()))
+    body.step(look_seldom(body.recovery.at, now).min(body.patience_ends()))
 }
 
 /// The step of a payment that its payee has refused, if it may wait for that payee.

@@ -25,7 +25,7 @@ use ledger::{
 use super::course::{Bank, Course, Goal};
 use super::note::Note;
 use super::order::{Body, Ended, Terms, encode, hear_in, not_paid};
-use super::{credit, orphans, suspense, unnoted};
+use super::{credit, liens, orphans, suspense, unnoted};
 use crate::bank::{Fate, Word};
 use crate::event::repayment::{Kind, State};
 use crate::message::credit::Message;
@@ -42,7 +42,7 @@ const CLAIMS_MAX: usize = 64;
 pub(super) struct Recovery {
     /// Whether the lost cluster created the order.
     pub(super) is_lost: bool,
-    /// When it was created again.
+    /// When it was created again, or booked if that was later.
     pub(super) at: Time,
     /// Whether it [waits](orphans) for something that was lost too, or has done so for its payee.
     pub(super) is_orphan: bool,
@@ -54,11 +54,17 @@ pub(super) struct Recovery {
     /// What the wallet lacked of a payout.
     shortfall: Option<Shortfall>,
     /// The clearing and the amount of each refund that has reached the card, but not yet the wallet.
-    claims: Vec<(OrderId, Amount)>,
+    pub(super) claims: Vec<(OrderId, Amount)>,
     /// Whether the order only stands for a lost payment that had [no note](super::unnoted).
     pub(super) is_doubt: bool,
     /// The wallet's tenant, if the order is the operator's.
-    tenant: Option<TenantId>,
+    pub(super) tenant: Option<TenantId>,
+    /// The card of a payment without a note, whose terms have its reference instead.
+    pub(super) token: Option<String>,
+    /// The clearing of a doubt's payment, once the operator has named its wallet.
+    pub(super) case: Option<OrderId>,
+    /// Whether a card payment has its refunds [in its own balance](liens).
+    pub(super) keeps_refunds: bool,
 }
 
 /// The work of a request to recover the payment.
@@ -122,6 +128,12 @@ impl Body {
             .then_some(account)
     }
 
+    /// The card of a lost payment without a note, if its bank has named it.
+    #[must_use]
+    pub fn lost_token(&self) -> Option<&str> {
+        self.recovery.token.as_deref()
+    }
+
     /// When a payment with a note was created again.
     #[must_use]
     pub fn recovered_at(&self) -> Option<Time> {
@@ -133,6 +145,12 @@ impl Body {
     pub fn kept(&self) -> Option<Amount> {
         let rest = self.terms.amount.minor().saturating_sub(self.recovery.returned);
         Amount::from_minor(rest).ok().filter(|_| self.is_refused())
+    }
+
+    /// Whether a restore has left some of a card payment's money in the wallet, where it would otherwise have gone back to the card.
+    #[must_use]
+    pub fn is_kept_after_restore(&self) -> bool {
+        self.recovery.must_keep_money() && self.kept().is_some()
     }
 
     /// Whether it is a card payment that has not reached its payee, and never will.
@@ -205,8 +223,7 @@ pub(super) fn recover(
 
 /// Sends the first message, unless the payment must wait for its wallet. A request is then answered at once.
 fn begin(order: &Order, mut body: Body, booking: Booking, present: Present<'_>) -> Step {
-    let drawable = drawable(present.account(body.terms.account), order);
-    if orphans::awaits_wallet(&body, present, drawable) {
+    if orphans::awaits_wallet(order, &body, present) {
         body.recovery.booking = Some(Booking { request: None, ..booking });
         return orphans::wait(body, present.now);
     }
@@ -259,9 +276,7 @@ pub(super) fn receive(
     };
     // Its call was replayed.
     if message.is_empty() {
-        let is_in_flight = body.course.is_some_and(|course| course.state() == State::Paying);
-        let is_woken = body.awaited().is_some() && !is_in_flight;
-        return Ok(if is_woken { Step::wait(present.now) } else { Step::unchanged(order) });
+        return Ok(wake(order, &body, present.now));
     }
     match ToPayment::read(message)? {
         ToPayment::Continue if is_starting => start(order, body, u64::MAX, present),
@@ -277,6 +292,14 @@ pub(super) fn receive(
         }
         ToPayment::RefundInWallet(_) => Err(Rejection::InvalidCommand),
     }
+}
+
+/// The step of an order whose wait may be over.
+pub(super) fn wake(order: &Order, body: &Body, now: Time) -> Step {
+    let is_in_flight = body.course.is_some_and(|course| course.state() == State::Paying);
+    let has_lien = body.recovery.is_doubt || body.recovery.keeps_refunds;
+    let is_waiting = has_lien || (body.awaited().is_some() && !is_in_flight);
+    if is_waiting { Step::wait(now) } else { Step::unchanged(order) }
 }
 
 /// Brings the payment to where it was when the bank was asked. The wallet pays at most `draw_max` of a payout.
@@ -296,8 +319,15 @@ fn start(
             Effect::Tell(customer, encode(&started))
         });
     let is_from_wallet = body.terms.from.is_none() && body.terms.lender().is_none();
-    let effects =
+    let has_waited = body.recovery.at < present.now;
+    // Its payee gets a day from now.
+    body.recovery.at = present.now;
+    let mut effects =
         if is_from_wallet { fund(order, &mut body, draw_max, present)? } else { Vec::new() };
+    // What this one has waited for is back, so the wallet's other payments can follow.
+    if has_waited {
+        effects.extend(unnoted::wake_waiting(body.terms.account, order.id, present));
+    }
     Ok(body.step(present.now).with_all(effects).with(told).with(ToPayment::Continue.to(order.id)))
 }
 
@@ -392,6 +422,9 @@ pub(super) fn on_deadline(order: &Order, body: &Body, present: Present<'_>) -> O
     {
         return Some(begin(order, body.clone(), booking, present));
     }
+    if let Some(step) = liens::keep_refunds(order, body, present) {
+        return Some(step);
+    }
     let must_wait = match body.recovery.booking {
         Some(booking) => booking.word.is_some(),
         None => is_shut() && body.terms.is_bank_payment(),
@@ -429,7 +462,8 @@ fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amou
     let has_payee =
         body.course.is_none_or(|it| !matches!(it.state(), State::Refunded | State::NotFunded));
     body.recovery.returned = body.recovery.returned.saturating_add(amount.minor());
-    let in_wallet = if has_payee { body.refunds.handle(amount.minor()) } else { amount.minor() };
+    let arrived = if body.recovery.keeps_refunds { 0 } else { amount.minor() };
+    let in_wallet = if has_payee { body.refunds.handle(arrived) } else { amount.minor() };
     if let Ok(rest) = Amount::from_minor(amount.minor().saturating_sub(in_wallet))
         && body.recovery.claims.len() < CLAIMS_MAX
     {

@@ -41,9 +41,13 @@ pub(super) struct Refunds {
 }
 
 impl Refunds {
+    pub(super) const fn unhandled(self) -> u64 {
+        self.arrived.saturating_sub(self.handled)
+    }
+
     /// Marks up to this much of what has arrived as handled, and returns how much that is.
     pub(super) fn handle(&mut self, minor: u64) -> u64 {
-        let part = minor.min(self.arrived.saturating_sub(self.handled));
+        let part = minor.min(self.unhandled());
         self.handled = self.handled.saturating_add(part);
         part
     }
@@ -69,7 +73,9 @@ pub(super) fn awaits_charge_refunds(body: &Body) -> bool {
         of.kind() == Some(AccountKind::Charge)
             && (is_for_service || body.terms.payee == Some(of.payee()))
     };
-    body.refunds.is_told && watches(body).is_some_and(is_its_payment)
+    body.refunds.is_told
+        && !body.recovery.keeps_refunds
+        && watches(body).is_some_and(is_its_payment)
 }
 
 /// Records a refund that has reached the account. The payment becomes due at once, to forward it.

@@ -5,21 +5,21 @@
 //! because it may have been a refund or a loan.
 //!
 //! Its key is unknown, so its retry cannot be told from a new payment. A second order, the *doubt*, therefore refuses every payment
-//! that looks like it. It also holds a payout's amount out of the wallet, until the operator has cleared the case.
+//! that looks like it. It also [holds](liens) a payout's amount out of the wallet, until the operator has cleared the case.
 
 use std::ops::RangeInclusive;
 
 use bincode::{Decode, Encode};
 use ledger::directory::GateState;
 use ledger::{
-    Account, AccountId, AccountKind, Amount, Currency, Draw, Movement, Order, OrderId, Payout,
+    Account, AccountId, AccountKind, Amount, Currency, Effect, Movement, Order, OrderId, Payout,
     Present, Rejection, Slot, Step, TenantId, Time,
 };
 
 use super::course::Bank;
+use super::liens;
 use super::order::{BankCard, Body, DAY_MS, Terms, unrequested};
-use super::recovery::{Recovery, drawable};
-use super::suspense;
+use super::recovery::Recovery;
 use crate::bank::Word;
 use crate::event::repayment::Kind;
 
@@ -30,6 +30,9 @@ pub const DOUBT_MS: u64 = 90 * DAY_MS;
 const SCHEDULE_DOUBT_MS: u64 = 25 * DAY_MS;
 
 const ANY_AMOUNT: RangeInclusive<u64> = 1..=u64::MAX;
+
+/// The orders that one step wakes. The others look by themselves.
+const WAKES_MAX: usize = 64;
 
 /// The upper bits of a doubt's group. The others have the bank, the slot and the side.
 const GROUPS: u128 = 0xd0b7 << 112;
@@ -98,7 +101,7 @@ pub(super) fn book(order: &Order, lost: &Unnoted, present: Present<'_>) -> Resul
     // The order is the operator's, and the wallet may be any tenant's. Time zero predates every isolation rule.
     let movement = unrequested(&terms).agreed_at(Time(0));
     let body = Body {
-        recovery: Recovery::of_unnoted(false, holder),
+        recovery: Recovery { token: lost.token.clone(), ..Recovery::of_unnoted(false, holder) },
         ..Body::new(terms, None, present.now)
     };
     Ok(body.step(None).post(movement).end())
@@ -120,16 +123,14 @@ pub(super) fn doubt(
         return Err(Rejection::OrderExists);
     }
     let payer = lost.payer(order.id, present);
-    let held = Amount::from_minor(drawable(payer, order).min(lost.amount.minor())).ok();
-    let draw = payer.zip(held).map(|(payer, amount)| Draw { payer: payer.id, amount });
     let terms = lost.terms(lost.token.clone().unwrap_or_default(), payer, order.id.slot());
     let until = present.now.plus_ms(DOUBT_MS);
     let body =
         Body { recovery: Recovery::of_unnoted(true, payer), ..Body::new(terms, None, until) };
-    Ok(body.step(until).post(Movement::default().after_drawing(draw)))
+    Ok(liens::secure(order, &body, present))
 }
 
-/// Hears whose payment it was. What the doubt holds pays the case if it is that wallet's and is enough, and goes back otherwise.
+/// Hears whose payment it was. What the doubt holds pays the case if it is that wallet's, and goes back otherwise.
 pub(super) fn assign(
     order: &Order,
     account: AccountId,
@@ -140,17 +141,21 @@ pub(super) fn assign(
     if !body.recovery.is_doubt || order.ended_at.is_some() {
         return Err(Rejection::OrderNotFound);
     }
-    let (holder, back) = (body.terms.account, release(order, &body));
-    body.terms.account = account;
-    let owed = present.open_order(case).and_then(suspense::uncollected);
-    let Some(amount) = owed.filter(|it| holder == account && it.minor() == order.balance) else {
-        return Ok(body.step(order.due).post(back));
+    body.recovery.case = Some(case);
+    let step = if body.terms.account == account {
+        liens::secure(order, &body, present)
+    } else {
+        // Only the operator's word says that it is this wallet's, so the doubt takes nothing from it.
+        let back = release(order, &body);
+        (body.terms.account, body.recovery.tenant) = (account, None);
+        body.step(body.until).post(back)
     };
-    let (passes, told) = suspense::pay_through(case, account, amount);
-    Ok(body.step(order.due).post(Movement::clear([passes])).with(told))
+    let keepers =
+        in_slot(order.id.slot(), present).filter(|it| Body::of(it).recovery.keeps_refunds);
+    Ok(step.with_all(keepers.take(WAKES_MAX).map(|it| Effect::Tell(it.id, Vec::new())).collect()))
 }
 
-/// Returns what a doubt holds.
+/// Returns what an order holds of a wallet.
 pub(super) fn release(order: &Order, body: &Body) -> Movement {
     let held = Amount::from_minor(order.balance).ok();
     Movement::refund(held.map(|amount| Payout { receiver: body.terms.account, amount }))
@@ -168,14 +173,61 @@ fn group_of(bank: u16, slot: Slot, side: Bank) -> u128 {
         | u128::from(side == Bank::Payers)
 }
 
-/// The [group](ledger::Links::group) of an order, if it refuses repeats.
+/// The [group](ledger::Links::group) of an order, if it is a doubt or waits after a recovery.
 pub(super) fn group(order: OrderId, body: &Body) -> Option<u128> {
     let Body { terms, recovery, .. } = body;
     let side = if terms.from.is_some() { Bank::Payers } else { Bank::Cards };
     terms
         .card(side)
-        .filter(|_| recovery.is_doubt || body.refuses_repeats_until().is_some())
+        .filter(|_| recovery.is_doubt || recovery.keeps_refunds || body.is_unbooked())
         .map(|card| group_of(card.bank, order.slot(), side))
+}
+
+/// The orders of a slot that have a [`group`].
+fn in_slot(slot: Slot, present: Present<'_>) -> impl Iterator<Item = &Order> {
+    let groups = present.directory.card_gates().flat_map(move |(bank, _)| {
+        [Bank::Payers, Bank::Cards].map(|side| group_of(bank, slot, side))
+    });
+    let orders = groups.flat_map(move |group| present.group(group));
+    orders.filter(|order| order.id.kind() == Some(AccountKind::Repayment))
+}
+
+/// Those of one wallet.
+pub(super) fn waiting(account: AccountId, present: Present<'_>) -> impl Iterator<Item = &Order> {
+    in_slot(account.slot(), present).filter(move |order| Body::of(order).terms.account == account)
+}
+
+/// The effects with which an order makes them look again. There are none in a cluster that was never restored.
+pub(crate) fn wake_waiting(account: AccountId, by: OrderId, present: Present<'_>) -> Vec<Effect> {
+    let others = waiting(account, present).filter(|order| order.id != by).take(WAKES_MAX);
+    others.map(|order| Effect::Tell(order.id, Vec::new())).collect()
+}
+
+/// The end and the case of each payout that may have gone to this card, and whose doubt does not hold all of it.
+pub(super) fn unsecured_payouts(
+    account: AccountId,
+    card: &BankCard,
+    present: Present<'_>,
+) -> Vec<(Time, Option<OrderId>)> {
+    let unsecured = |order: &Order| {
+        let doubt = Body::of(order);
+        let is_open = doubt.recovery.is_doubt
+            && present.now < doubt.until
+            && order.balance < doubt.terms.amount.minor()
+            && doubt.terms.to.as_ref().is_some_and(|to| to.bank == card.bank)
+            && is_of_card(&doubt, Bank::Cards, account, card)
+            && (doubt.recovery.case.is_none() || doubt.terms.account == account);
+        is_open.then_some((doubt.until, doubt.recovery.case))
+    };
+    in_slot(account.slot(), present).filter_map(unsecured).collect()
+}
+
+/// A doubt without a token stands for every card of its slot, until the operator names its wallet.
+fn is_of_card(doubt: &Body, side: Bank, account: AccountId, card: &BankCard) -> bool {
+    match doubt.terms.card(side).map_or("", |it| &it.card) {
+        "" => doubt.recovered_for().is_none_or(|named| named == account),
+        token => token == card.card,
+    }
 }
 
 /// A new bank payment, which may be the repeat of a lost one.
@@ -213,11 +265,8 @@ fn alike(new: &Repeat<'_>, present: Present<'_>) -> impl Iterator<Item = (Amount
     let doubts =
         doubts.filter(|order| order.id.kind() == Some(AccountKind::Repayment)).map(Body::of);
     let is_alike = move |doubt: &Body| {
-        let is_same_card = match doubt.terms.card(new.side).map_or("", |it| &it.card) {
-            "" => doubt.recovered_for().is_none_or(|account| account == new.account),
-            token => token == new.card.card,
-        };
-        is_same_card && new.amounts.contains(&doubt.terms.amount.minor())
+        is_of_card(doubt, new.side, new.account, new.card)
+            && new.amounts.contains(&doubt.terms.amount.minor())
     };
     let shorter = if new.is_scheduled { DOUBT_MS - SCHEDULE_DOUBT_MS } else { 0 };
     let ends = move |doubt: Body| {

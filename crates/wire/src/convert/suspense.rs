@@ -3,7 +3,9 @@
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
 use products::closure;
 use products::customer::{self, CardAction};
-use products::repayment::{Action, Awaited, Bank, Body, Kind, Terms, clearing, correction};
+use products::repayment::{
+    Action, Awaited, Bank, BankCard, Body, Kind, Terms, clearing, correction,
+};
 
 use super::answers::{Made, timestamp};
 use super::context::TenantContext;
@@ -232,10 +234,13 @@ fn case_of(booked: &Order, banks: &Banks) -> v1::SuspenseCase {
     let card = body.terms.to.as_ref().or(body.terms.from.as_ref());
     // Show the bank's reference, by which the payment can be cleared for any tenant.
     let written = bank_reference(booked.id, &body.terms);
+    let named = card
+        .zip(body.lost_token())
+        .map(|(it, token)| BankCard { card: token.to_owned(), ..it.clone() });
     v1::SuspenseCase {
         reference: written.map_or_else(|| RepaymentId::from(booked.id).to_string(), str::to_owned),
         bank: card.map(|card| banks.name(card.bank)).unwrap_or_default(),
-        card: banks.card_name(card.filter(|_| written.is_none() || body.recovered_for().is_none())),
+        card: banks.card_name(named.as_ref().or(card)),
         account: body.recovered_for().map(account_name).unwrap_or_default(),
         tenant: body.recovered_tenant(booked).0,
         awaits_refund: body.shortfall().is_some_and(|it| it.awaits_refund),

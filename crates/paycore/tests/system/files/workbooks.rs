@@ -70,7 +70,11 @@ fn a_row_is_not_taken_for_a_hidden_one_that_was_paid() {
         |id| [both.replace(&format!("<row><c><v>{id}"), &format!("<row hidden=\"1\"><c><v>{id}"))];
     let pay = "payroll acc_firm wages --batch b --currency CNY --total 10 --hidden-rows skip";
     wages.save(&hide(2)).0.json(pay);
-    wages.save(&hide(1)).0.fails(pay, 64, &["already sent ¥10.00 to this account, under another id"]);
+    wages.save(&hide(1)).0.fails(
+        pay,
+        64,
+        &["already sent ¥10.00 to this account, under another id"],
+    );
 }
 
 #[test]

@@ -37,6 +37,8 @@ pub(super) struct Banks {
     pub(super) mood: Mood,
     /// The bank whose adapter keeps no notes, if any.
     pub(super) forgetful: Option<u16>,
+    /// If not, the lists say no more than daily files.
+    pub(super) names_cards: bool,
     pub(super) rows: Vec<Row>,
     /// By bank and restore.
     epochs: BTreeMap<(u16, u64), u64>,
@@ -75,7 +77,13 @@ impl Row {
 
 impl Banks {
     pub(super) const fn new() -> Self {
-        Self { mood: Mood::Pays, forgetful: None, rows: Vec::new(), epochs: BTreeMap::new() }
+        Self {
+            mood: Mood::Pays,
+            forgetful: None,
+            names_cards: true,
+            rows: Vec::new(),
+            epochs: BTreeMap::new(),
+        }
     }
 
     fn highest(&self, bank: u16) -> u64 {
@@ -121,7 +129,10 @@ impl Banks {
                     || row.origin.epoch > gate.loss.epoch)
         };
         // The protocol promises no order, and this one puts every refund before its payment.
-        self.rows.iter().rev().filter(is_listed).map(|row| row.listed(now)).collect()
+        let listed = self.rows.iter().rev().filter(is_listed).map(|row| row.listed(now));
+        listed
+            .map(|it| ListedPayment { token: it.token.filter(|_| self.names_cards), ..it })
+            .collect()
     }
 
     /// The payments that the banks have made or will make, oldest first.

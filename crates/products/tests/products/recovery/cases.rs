@@ -5,7 +5,7 @@ use ledger::{AccountId, AccountKind, Outcome, Rejection, ServiceOrderState};
 use products::repayment::Bank;
 use products::service_order;
 
-use super::bank::Mood;
+use super::bank::{BANKS, Mood, Row};
 use super::town::{
     BILL, BORROWER, Call, DRAWER, OPENING, POOR, SHOP, SHOPPER, Sent, Town, UNIT, midnight,
     newcomer, service_order_id,
@@ -272,6 +272,9 @@ fn a_payment_whose_charge_never_returns_stays_in_the_wallet_less_its_refunds() {
         });
         town.recover();
         town.wait(DAY_MS + HOUR_MS);
+        let payment =
+            products::repayment::Body::of(&town.live.order(town.banks.rows[0].order()).unwrap());
+        assert_eq!(payment.is_kept_after_restore(), refunded < AMOUNT);
         assert_eq!(town.stranded(), (refunded < AMOUNT).then(|| ("charges".to_owned(), false)));
         assert_eq!(
             (town.gain(SHOPPER), town.suspense()),
@@ -287,11 +290,12 @@ fn a_new_customers_payments_are_booked_when_the_wallet_and_the_line_are_back() {
         let (sent, account) = (town.new_call(call, LOST), newcomer(LOST));
         let books = |town: &Town| {
             let owed = (call == Call::NewLine).then(|| town.owed(account).principal);
-            (town.balance(account), owed, town.banks.rows.len())
+            let is_own = |row: &&Row| row.call.amount.minor() / UNIT == LOST;
+            (town.balance(account), owed, town.banks.rows.iter().filter(is_own).count())
         };
         let before = town.lose(|town| (town.send(&sent), books(town)));
         town.recover();
-        town.wait(5 * HOUR_MS);
+        town.wait(80 * DAY_MS);
         assert_eq!(town.stranded(), Some(("accounts".to_owned(), true)));
         assert_eq!((town.send(&sent), books(&town)), before, "{call:?}");
         assert_eq!((town.suspense(), town.live.total(AccountKind::Unclaimed)), ([0, 0], 0));
@@ -303,7 +307,7 @@ fn a_new_customers_service_order_is_not_collected_again() {
     let mut town = Town::new(LEVEL_MAX);
     town.lose(|town| town.first_ride(LOST));
     town.recover();
-    town.wait(5 * HOUR_MS);
+    town.wait(40 * DAY_MS);
     town.first_ride(LOST);
     town.wait(3 * DAY_MS);
     let order = service_order::Body::read(&town.live.order(service_order_id(LOST)).unwrap());
@@ -331,4 +335,71 @@ fn a_note_from_before_the_ledgers_memory_books_nothing() {
     town.live.now = town.live.now.plus_ms(ledger::RETENTION_MS);
     town.recover();
     assert_eq!(town.gain(SHOPPER), 0);
+}
+
+#[test]
+fn a_refund_that_had_no_note_cannot_be_spent_again_and_pays_its_case() {
+    for (names_cards, is_repeated_first) in
+        [(true, false), (true, true), (false, false), (false, true)]
+    {
+        let mut town = Town::new(LEVEL_5);
+        town.banks.names_cards = names_cards;
+        town.call(Call::PaymentOfCharge, LOST).unwrap().unwrap();
+        town.spend_all();
+        town.lose(|town| town.refund(LOST, 7_000));
+        if is_repeated_first {
+            town.refund(LOST, 7_000);
+        }
+        town.recover();
+        town.wait(HOUR_MS);
+        if !is_repeated_first {
+            town.refund(LOST, 7_000);
+        }
+        assert_eq!((town.balance(SHOPPER), town.suspense()), (0, [0, 7_000]));
+        town.name_wallet(1, SHOPPER);
+        assert_eq!((town.balance(SHOPPER), town.suspense()), (0, [0, 0]), "{names_cards}");
+        town.refund(LOST, 1_000);
+        assert_eq!((town.balance(SHOPPER), town.banks.sum(Bank::Cards)), (1_000, 7_000));
+    }
+}
+
+#[test]
+fn a_draw_that_had_no_note_pays_its_case_when_it_is_repeated_to_the_wallet() {
+    let (mut town, ..) = Town::having_lost(LEVEL_5, Call::CreditDraw);
+    town.recover();
+    town.wait(HOUR_MS);
+    town.draw(AMOUNT);
+    assert_eq!(town.balance(DRAWER), 0);
+    town.name_wallet(0, DRAWER);
+    assert_eq!(
+        (town.owed(DRAWER).principal, town.balance(DRAWER), town.suspense()),
+        (AMOUNT, 0, [0, 0])
+    );
+}
+
+#[test]
+fn a_backup_from_before_the_raise_reads_the_notes_of_later_payments() {
+    let mut town = Town::new(LEVEL_5);
+    let sent = town.new_call(Call::TopUp, LOST);
+    let first = town.lose(|town| {
+        town.lose(|_| ());
+        town.recover();
+        town.send(&sent)
+    });
+    town.recover();
+    assert_eq!((town.send(&sent), town.gain(SHOPPER)), (first, AMOUNT.cast_signed()));
+}
+
+#[test]
+fn a_bank_that_was_dropped_stops_only_its_own_cards() {
+    let mut town = Town::new(LEVEL_MAX);
+    for call in [Call::Autopay, Call::Plan] {
+        town.call(call, LOST).unwrap().unwrap();
+    }
+    // The planned card is at the second bank, and those of both autopays are at the first.
+    town.live = town.live.restored_without(BANKS[1]);
+    town.recover();
+    town.wait_until(midnight("02-11"));
+    assert_eq!([Bank::Payers, Bank::Cards].map(|side| town.banks.sum(side)), [BILL, UNIT]);
+    assert_eq!(town.call(Call::TopUp, 2), None);
 }

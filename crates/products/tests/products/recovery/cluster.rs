@@ -32,6 +32,8 @@ enum Entry {
     Restored {
         at: Time,
         has_gates: bool,
+        /// The bank that its topology lacks.
+        dropped: Option<u16>,
     },
 }
 
@@ -66,8 +68,21 @@ impl Cluster {
     }
 
     pub(super) fn restored(&self, backup: usize, at: Time, has_gates: bool) -> Self {
+        self.restored_by(backup, at, Entry::Restored { at, has_gates, dropped: None })
+    }
+
+    pub(super) fn restored_without(&self, bank: u16) -> Self {
+        let at = self.now.plus_ms(1_000);
+        self.restored_by(
+            self.backup(),
+            at,
+            Entry::Restored { at, has_gates: true, dropped: Some(bank) },
+        )
+    }
+
+    fn restored_by(&self, backup: usize, at: Time, restore: Entry) -> Self {
         let mut new = Self::new(self.first_level, at);
-        for entry in self.log[..backup].iter().cloned().chain([Entry::Restored { at, has_gates }]) {
+        for entry in self.log[..backup].iter().cloned().chain([restore]) {
             new.append(entry);
         }
         new
@@ -82,10 +97,10 @@ impl Cluster {
                 assert_eq!(ledger.failed_steps(), 0, "a step of an order has failed");
                 Some(decided)
             }
-            Entry::Restored { at, has_gates } => {
+            Entry::Restored { at, has_gates, dropped } => {
                 let (meta, shards) = self.groups.split_last_mut().unwrap();
                 if *has_gates {
-                    meta.shut_card_gates(BANKS.map(|bank| (bank, true)), *at);
+                    meta.shut_card_gates(BANKS.map(|bank| (bank, *dropped != Some(bank))), *at);
                     meta.mark_restore(at.0);
                 }
                 shards.iter_mut().for_each(|shard| shard.adopt_directory(meta));
@@ -182,7 +197,7 @@ impl Cluster {
     }
 
     pub(super) fn gate(&self, bank: u16) -> Option<CardGate> {
-        self.groups[META].directory().card_gate(bank).filter(|gate| gate.opened_at().is_none())
+        self.groups[META].directory().card_gate(bank).filter(|gate| gate.state == GateState::Shut)
     }
 
     /// Does what `paycore repayment recover` does, but is killed after so many requests.

@@ -20,6 +20,8 @@ use products::service_order::{self, Item, Lines, RiskFundKind, Source};
 use products::tables::PAY_LATER;
 use products::{BusinessDate, EventKind, Rate, envelope, merchant, score};
 use strum::VariantArray;
+use wire::convert::{self, KnownBank, NewClearing, RepaymentId};
+use wire::proto::v1;
 
 use super::HOUR_MS;
 use super::bank::{BANKS, Banks};
@@ -320,6 +322,32 @@ impl Town {
 
     fn open(&mut self, account: AccountId, opening: u64, cards: u64) {
         signing_up(account, opening, cards).into_iter().for_each(|it| self.must(TENANT, it));
+    }
+
+    /// The shopper gives the shop the whole wallet.
+    pub(super) fn spend_all(&mut self) {
+        self.must(TENANT, transfer(SHOPPER, SHOP, minor(self.balance(SHOPPER))));
+    }
+
+    /// Does what `paycore repayment clear --collect` does for a payout without a note, short of asking the wallet for the money.
+    pub(super) fn name_wallet(&mut self, row: usize, account: AccountId) {
+        let reference = RepaymentId::from(self.banks.rows[row].order());
+        let asked = v1::ClearSuspenseRequest {
+            idempotency_key: "case".to_owned(),
+            bank: "bank".to_owned(),
+            reference: reference.to_string(),
+            account: convert::account_name(account),
+            is_collected: true,
+            ..Default::default()
+        };
+        let known = KnownBank { number: self.banks.rows[row].call.bank, window_ms: 1 };
+        let banks = [("bank".to_owned(), known)].into_iter().collect();
+        let new = NewClearing::read(&asked, TENANT.into(), &banks).unwrap();
+        let booked = self.live.order(reference.order()).unwrap();
+        let [make, _collect] = new.after(&booked, self.live.now).unwrap();
+        for intent in [make].into_iter().chain(new.assign(&booked).unwrap()) {
+            self.live.ask(intent.request, &mut self.banks);
+        }
     }
 
     /// The drawer takes credit to the wallet.
