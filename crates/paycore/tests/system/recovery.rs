@@ -15,6 +15,7 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 
+use crate::support::bank::Bank;
 use crate::support::sim::BankSim;
 use crate::support::{Builder, Cluster, free, until};
 
@@ -29,7 +30,8 @@ struct Site {
 }
 
 fn with_bank(address: &str, window_s: u32) -> Builder {
-    Cluster::builder().shards(4).secret("bank.secret").config(&format!(
+    let builder = Cluster::builder().shards(4).secret("bank.secret").secret("passwords.secret");
+    builder.config("[passwords]\nsecret = 'passwords.secret'\n").config(&format!(
         "[[banks]]\nname = 'sim'\nnumber = 1\naddress = '{address}'\nsecret = 'bank.secret'\nwindow_s = {window_s}\n"
     ))
 }
@@ -50,15 +52,22 @@ impl Site {
         self.old.json("cluster backup backup --topology cluster.toml");
     }
 
-    /// Kills the old node, and starts a new cluster from the backup.
+    /// Kills the old nodes, and starts a new cluster from the backup.
     fn restore(&mut self, flags: &str) -> Cluster {
-        self.old.kill_node(1);
-        let backup = self.old.home.path().join("backup");
-        let words = format!(
-            "cluster restore {} --topology cluster.toml --node 1 --data n1 {flags}",
-            backup.display()
-        );
-        let new = with_bank(&self.address, self.window_s).start_after(|new| drop(new.json(&words)));
+        self.restore_as(1, flags)
+    }
+
+    fn restore_as(&mut self, nodes: u64, flags: &str) -> Cluster {
+        self.old.ids().into_iter().for_each(|node| self.old.kill_node(node));
+        let (backup, mut flags) = (self.old.home.path().join("backup"), flags.to_owned());
+        let new = with_bank(&self.address, self.window_s).nodes(nodes).start_after(|new| {
+            for node in new.ids() {
+                let place = format!("--topology cluster.toml --node {node} --data n{node}");
+                let ready =
+                    new.json(&format!("cluster restore {} {place} {flags}", backup.display()));
+                flags = format!("--restore-id {}", ready["birth"].as_str().unwrap());
+            }
+        });
         until("the books balance", || (new.run("audit").0 == 0).then_some(()));
         new
     }
@@ -76,10 +85,14 @@ const VISA: &str = "4111111111111111";
 fn open(cluster: &Cluster, wallet: &str, number: &str) {
     let flags = format!("--idempotency-key {wallet} --tenant 7");
     cluster.json(&format!("account open --currency CNY --alias {wallet} --opening 100 {flags}"));
-    let mut bind = cluster.command(&format!("card bind {wallet} sim --label visa {flags}"));
-    let mut child = bind.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
-    writeln!(child.stdin.take().unwrap(), "{number}").unwrap();
-    assert!(child.wait().unwrap().success());
+    with_input(cluster, &format!("card bind {wallet} sim --label visa {flags}"), number);
+}
+
+fn with_input(cluster: &Cluster, words: &str, line: &str) {
+    let mut child =
+        cluster.command(words).stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    writeln!(child.stdin.take().unwrap(), "{line}").unwrap();
+    assert!(child.wait().unwrap().success(), "{words}");
 }
 
 fn top_up(wallet: &str, amount: &str, key: &str) -> String {
@@ -286,4 +299,66 @@ fn a_lost_claim_is_collected_from_the_closed_wallets_money_once() {
     assert_refused(&new, &claim("70.01"), "INSUFFICIENT");
     paid(&new, &claim("70.00"));
     new.json("audit");
+}
+
+#[test]
+fn a_protected_wallet_on_three_nodes_pays_its_lost_withdrawal_without_a_new_authorization() {
+    let mut site = Site::of(3_600, "", |builder| builder.nodes(3));
+    open(&site.old, "acc_lin", VISA);
+    with_input(&site.old, "password set acc_lin --tenant 7", "834159");
+    site.old.json("wallet protect acc_lin --keep-unverified-cards --tenant 7");
+    site.back_up();
+    let authorize = "wallet authorize acc_lin card:visa 30.00 --currency CNY --tenant 7";
+    with_input(&site.old, authorize, "834159");
+    let withdraw =
+        |key| format!("card withdraw acc_lin visa 30.00 --idempotency-key {key} --tenant 7");
+    let (name, left) = (paid(&site.old, &withdraw("lost")), balance(&site.old, "acc_lin"));
+
+    let new = site.restore_as(3, "");
+    assert_eq!(counts(&new.json(RECOVER)), json!([1, 0, 0]));
+    assert_eq!((paid(&new, &withdraw("lost")), balance(&new, "acc_lin")), (name, left));
+    assert_refused(&new, &withdraw("new"), "AUTHORIZATION_NEEDED");
+    assert_eq!(site.payments(), 1);
+}
+
+#[test]
+fn a_lost_purchase_is_paid_by_its_retry_or_says_where_its_money_went() {
+    let mut site = Site::new(3_600, "");
+    open(&site.old, "acc_lin", VISA);
+    site.old.json("account open --currency CNY --alias acc_shop --tenant 7");
+    site.back_up();
+    let buy = |key| {
+        format!(
+            "pay acc_lin paycore:accounts/acc_shop 17.00 --currency CNY --card visa --idempotency-key {key} --tenant 7"
+        )
+    };
+    ["first", "second"].into_iter().for_each(|key| drop(site.old.json(&buy(key))));
+
+    let new = site.restore("");
+    assert_eq!(new.json(RECOVER)["banks"][0]["stranded"].as_array().unwrap().len(), 2);
+    new.json(&buy("first"));
+    new.json("transfer acc_lin acc_shop 117.00 --currency CNY --tenant 7");
+    assert_refused(&new, &buy("second"), "KEPT_IN_WALLET");
+    assert_eq!((balance(&new, "acc_lin"), site.payments()), (json!(0), 2));
+}
+
+#[test]
+fn an_adapter_that_answers_404_for_a_while_opens_no_gate() {
+    let mut site = Site::new(1, "");
+    open(&site.old, "acc_lin", VISA);
+    site.back_up();
+    let new = site.restore("");
+    let sdk = Bank::open(&new.endpoint);
+    let mut page = |flags, token: &str| {
+        site.bank = None;
+        site.bank = Some(BankSim::start(&site.old, &site.address, flags));
+        sdk.runtime.block_on(sdk.client.recover_cards("sim", token))
+    };
+    let files = page("--no-recoveries", "").unwrap().next.unwrap();
+    let back = page("", &files).unwrap();
+    assert_eq!(back.waiting_banks, ["sim"]);
+    let payouts = page("", &back.next.unwrap()).unwrap().next.unwrap();
+    let error = page("--no-recoveries", &payouts).unwrap_err();
+    assert!(error.to_string().contains("stopped serving"), "{error}");
+    assert_eq!(page("", &payouts).unwrap().waiting_banks, [""; 0]);
 }

@@ -9,7 +9,9 @@
 //! For a payee it waits a day, since an order that has expired looks like one that is missing. Its money is in the wallet meanwhile,
 //! which cannot pay that payee in another way, and stays there afterwards.
 
-use ledger::{AccountId, Order, OrderId, Present, RETENTION_MS, Rejection, Step, Time};
+use ledger::{
+    AccountId, FreezeScope, Order, OrderId, Present, RETENTION_MS, Rejection, Step, Time,
+};
 
 use super::order::{Body, DAY_MS};
 use super::recovery::drawable;
@@ -65,8 +67,8 @@ impl Body {
 }
 
 /// Whether a payment that has not begun must wait for its wallet. A debit also waits for the end of a freeze, which may be lost too.
-/// A payout that has waited goes on to wait for its money: on the first day, and while a debit waits. A schedule or a collection waits for the customer record, which must hear of it.
-/// A refund never waits, or the merchant's repeat could overtake it.
+/// A payout that has waited goes on to wait for its money: on the first day, and while a debit waits. A schedule or a
+/// collection waits for the customer record, which must hear of it. A refund never waits, or the merchant's repeat could overtake it.
 pub(super) fn awaits_wallet(order: &Order, body: &Body, present: Present<'_>) -> bool {
     let Body { terms, recovery, .. } = body;
     let has_money =
@@ -74,15 +76,17 @@ pub(super) fn awaits_wallet(order: &Order, body: &Body, present: Present<'_>) ->
     let is_debit = |other: Body| {
         other.is_unbooked() && other.terms.from.is_some() && other.terms.lender().is_none()
     };
-    let expects_money = || {
-        present.now < recovery.at.plus_ms(DAY_MS)
-            || unnoted::waiting(terms.account, present).map(Body::of).any(is_debit)
-    };
+    let stops = |scope| scope == FreezeScope::All || terms.kind != Kind::TopUp;
+    let is_first_day = present.now < recovery.at.plus_ms(DAY_MS);
+    let expects_money =
+        || is_first_day || unnoted::waiting(terms.account, present).map(Body::of).any(is_debit);
     let is_ready = present.account(terms.account).is_some_and(|wallet| match terms.from {
-        Some(_) => !wallet.freezes.stops_debit(),
+        Some(_) => !present.freeze(terms.account, order.tenant).is_some_and(stops),
         None => !recovery.is_orphan || has_money(wallet) || !expects_money(),
     });
-    let record = terms.customer().filter(|_| body.receipt.is_none());
+    let record = terms
+        .customer()
+        .filter(|_| body.receipt.is_none() && (is_first_day || terms.from.is_some()));
     let has_record = record.is_none_or(|(record, _)| present.open_order(record).is_some());
     !(is_ready && has_record)
         && terms.kind != Kind::Refund
