@@ -348,7 +348,8 @@ fn an_adapter_that_answers_404_for_a_while_opens_no_gate() {
     open(&site.old, "acc_lin", VISA);
     site.back_up();
     let new = site.restore("");
-    let sdk = Bank::open(&new.endpoint);
+    let mut sdk = Bank::open(&new.endpoint);
+    sdk.client = sdk.client.with_timeout(std::time::Duration::from_secs(4));
     let mut page = |flags, token: &str| {
         site.bank = None;
         site.bank = Some(BankSim::start(&site.old, &site.address, flags));
