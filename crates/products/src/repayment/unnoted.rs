@@ -100,10 +100,9 @@ pub(super) fn book(order: &Order, lost: &Unnoted, present: Present<'_>) -> Resul
     let terms = Terms { payee, ..lost.terms(lost.reference.clone(), holder, order.id.slot()) };
     // The order is the operator's, and the wallet may be any tenant's. Time zero predates every isolation rule.
     let movement = unrequested(&terms).agreed_at(Time(0));
-    let body = Body {
-        recovery: Recovery { token: lost.token.clone(), ..Recovery::of_unnoted(false, holder) },
-        ..Body::new(terms, None, present.now)
-    };
+    let mut recovery = Recovery::of_unnoted(false, holder);
+    recovery.token.clone_from(&lost.token);
+    let body = Body { recovery, ..Body::new(terms, None, present.now) };
     Ok(body.step(None).post(movement).end())
 }
 
