@@ -58,6 +58,7 @@ use self::batcher::{Batcher, Class};
 pub(crate) use self::envelope_views::EnvelopeViews;
 pub(crate) use self::hearsay::Hearsay;
 pub use self::many::ReadResults;
+pub(crate) use self::outcomes::is_fence;
 use self::replicas::{Health, Replicas};
 use crate::api::refused;
 use crate::cached::Cached;

@@ -34,6 +34,8 @@ pub(crate) struct EntryOutput {
     pub(crate) unanswered: Vec<(u16, u64, Option<Refusal>)>,
     /// While a transaction runs within a joint step: its messages, which skip the channels.
     pub(crate) direct: Option<Vec<(u16, TransactionMessage)>>,
+    /// The key of the transaction that is beginning, if other shards must fence it for their payers.
+    pub(crate) fence: Option<ScopedKey>,
     /// While a request is executed: how its text is stored.
     pub(crate) author: Author,
     /// While a request is executed: its device signature.

@@ -400,7 +400,7 @@ features! {
         GatheredReads,
         /// An authority's second freeze replaces its first, so that one unfreeze lifts both.
         FreezeOrders,
-        /// A multi-leg transfer pays again if its retry names another of its payers as the initiator.
+        /// A transaction or a multi-leg transfer uses its key only for its first payer, so a retry that begins with another can pay again.
         OtherPayers,
         /// A post that the payee's shard returns is released, and not held again.
         KeptHolds,

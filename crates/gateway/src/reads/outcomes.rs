@@ -13,7 +13,7 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{OrderQuestion, OutcomeQuestion};
 use wire::proto::v1;
 
-use super::{Ask, Reads, read, sixteen};
+use super::{Ask, ReadOptions, Reads, read, sixteen};
 use crate::api::refused;
 use crate::write::{Sender, is_contested};
 
@@ -62,10 +62,17 @@ impl Reads {
         sender: Sender,
         deadline: Instant,
     ) -> Result<(ScopedKey, Reply), Status> {
-        let forwarding = Some(convert::forwarding_id(&scoped));
-        let (mut own, mut answer) = self.own_answer(scoped, forwarding, sender, deadline).await?;
-        if let Some(Answer::Order(bytes)) = &answer {
-            let bookmark: Order = read(ledger::codec::get_hot(bytes).ok())?;
+        let forwarding = convert::forwarding_id(&scoped);
+        let (mut own, mut answer) =
+            self.own_answer(scoped, Some(forwarding), sender, deadline).await?;
+        let bookmark: Option<Order> = match &answer {
+            Some(Answer::Order(bytes)) => Some(read(ledger::codec::get_hot(bytes).ok())?),
+            Some(Answer::Outcome(_)) if is_fence(read_reply(answer.as_ref())?) => {
+                self.own_order(scoped.tenant, forwarding, ReadOptions::fresh(deadline)).await?
+            }
+            Some(_) | None => None,
+        };
+        if let Some(bookmark) = bookmark {
             let subject = read(convert::forwarded_to(&bookmark))?.to_u128();
             (own, answer) =
                 self.own_answer(ScopedKey { subject, ..scoped }, None, sender, deadline).await?;
@@ -206,8 +213,8 @@ fn rejection(reply: Reply) -> Option<Rejection> {
     reply.answer()?.outcome.err()
 }
 
-/// A transfer's key is fenced by a payment to oneself. A caller's own such request cannot be told from that, and has moved nothing.
-fn is_fence(reply: Reply) -> bool {
+/// A transfer's key is fenced by a payment to oneself, and the ledger's own fences have the same outcome. A caller's own such request cannot be told from that, and has moved nothing.
+pub(crate) fn is_fence(reply: Reply) -> bool {
     rejection(reply) == Some(Rejection::SameAccount)
 }
 

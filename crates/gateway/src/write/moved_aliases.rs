@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, stream};
-use ledger::{AccountId, Command, Directory, Operation, Rejection, ScopedKey, TenantId};
+use ledger::{AccountId, Command, Directory, Feature, Operation, Rejection, ScopedKey, TenantId};
 use products::closure::Wallet;
 use products::credit::order::line_ids;
 use wire::convert::{self, FormerAccounts, Intent, Refusal, TenantContext};
@@ -48,14 +48,15 @@ impl FormerSubjects {
 
     fn rivals(&self, intent: &Intent, directory: &Directory) -> Vec<Rival> {
         let (command, own) = (&intent.request.command, intent.request.scoped_key());
-        // A retry may list a transaction's legs in another order, and so have any of its payers first.
-        let legs = if own.operation == Operation::Transfer { intent.legs() } else { &[] };
-        let payers = legs.iter().map(|leg| ScopedKey { subject: leg.debit.to_u128(), ..own });
+        // A retry may list the legs in another order, and so have any of its payers first.
+        let payers = intent.request.other_payers();
+        let payers: BTreeSet<_> =
+            payers.map(|it| ScopedKey { subject: it.to_u128(), ..own }).collect();
         let other_scope = command.attachments().and_then(|it| it.other_key);
         let sources = sources(intent, directory);
         let transfer = rival_transfer(intent, &sources);
         let others = sources.into_iter().chain(transfer).chain(other_scope);
-        let scopes: BTreeSet<_> = payers.clone().chain(others).chain([own]).collect();
+        let scopes: BTreeSet<_> = payers.iter().copied().chain(others).chain([own]).collect();
         let former: BTreeSet<_> = scopes.iter().flat_map(|key| self.keys(*key)).collect();
         if former.is_empty() {
             return Vec::new();
@@ -65,8 +66,12 @@ impl FormerSubjects {
         let fence = may_pay.then_some(Fence::MovedAlias);
         // A fence there would stop this very request, or its retry in another order.
         let fenced = former.iter().filter(|key| !scopes.contains(key));
-        let read: BTreeSet<_> =
-            payers.chain(former.intersection(&scopes).copied()).filter(|key| *key != own).collect();
+        // Only the ledger can tell this request's own fences from another use of its payers' keys.
+        let is_left_to_ledger = |key: &ScopedKey| {
+            Feature::OtherPayers.is_on_at(directory.level()) && payers.contains(key)
+        };
+        let read = payers.iter().chain(former.intersection(&scopes)).copied();
+        let read: BTreeSet<_> = read.filter(|key| *key != own && !is_left_to_ledger(key)).collect();
         let fenced = fenced.map(|key| Rival { key: *key, fence });
         fenced.chain(read.into_iter().map(|key| Rival { key, fence: None })).collect()
     }

@@ -5,14 +5,12 @@ use smallvec::SmallVec;
 use crate::accounts::account::Account;
 use crate::accounts::protection::Approval;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
-use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, TenantId, Time};
-use crate::model::key::ScopedKey;
 use crate::model::posting::JournalKind;
 use crate::protocol::batch::{LEGS_MAX, Leg, Request};
 use crate::protocol::message::payment::Origin;
@@ -95,26 +93,6 @@ impl Ledger {
         Ok(Dispatch::of_transfer(currency, kind, away, origin))
     }
 
-    /// A retry with its legs in another order may name another initiator, and so have its key in another scope.
-    fn check_other_payers(
-        &self,
-        request: &Request,
-        legs: &[Leg],
-        fetched: &Fetched,
-    ) -> Result<(), Rejection> {
-        // A payment to oneself is how a gateway fences a key. It is no attempt to pay.
-        let is_used = |key: ScopedKey| {
-            self.pending(&key).is_some()
-                || self
-                    .kept(&key, fetched)
-                    .is_some_and(|it| it.outcome != Err(Rejection::SameAccount))
-        };
-        if self.has(Feature::OtherPayers) && keys_of_other_payers(request, legs).any(is_used) {
-            return Err(Rejection::KeyReused);
-        }
-        Ok(())
-    }
-
     /// Applies several legs in order, all or none. A later leg may spend what an earlier one
     /// credited.
     pub(crate) fn multi_transfer(
@@ -127,7 +105,7 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let tenant = request.tenant;
-        self.check_other_payers(request, legs, fetched)?;
+        let others = self.check_other_payers(request, fetched)?;
         if legs.is_empty() || !legs.iter().any(|leg| leg.debit == initiator) {
             return Err(Rejection::InvalidCommand);
         }
@@ -170,6 +148,7 @@ impl Ledger {
         self.approve_legs(position, &posted, Approval::Needed)?;
 
         let kind = JournalKind::Transfer;
+        self.fence(request.scoped_key(), others);
         self.write(position, &Journal::new(kind, &posted));
         if away.is_empty() {
             return Ok(None);
@@ -186,16 +165,6 @@ impl Ledger {
             origin,
         }))
     }
-}
-
-/// A multi-leg transfer's key in the scope of each payer that could have been its initiator.
-pub(crate) fn keys_of_other_payers(
-    request: &Request,
-    legs: &[Leg],
-) -> impl Iterator<Item = ScopedKey> {
-    let own = request.scoped_key();
-    let payers = legs.iter().take(LEGS_MAX).map(|leg| leg.debit.to_u128());
-    payers.filter(move |it| *it != own.subject).map(move |subject| ScopedKey { subject, ..own })
 }
 
 /// The accounts after the legs so far, not yet written.

@@ -23,7 +23,8 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Option<Answer> {
         if let Command::Deliver { from, acked, message, .. } = &request.command {
-            let answer = self.deliver(position, request.tenant, *from, *acked, message.as_ref());
+            let answer =
+                self.deliver(position, request.tenant, *from, *acked, message.as_ref(), fetched);
             if answer.outcome.is_ok() && !answer.replayed {
                 self.annotate_payer(*from, &request.command, fetched);
                 if self.lending.has_waiters() {

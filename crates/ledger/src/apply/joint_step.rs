@@ -126,6 +126,11 @@ impl GroupEntry {
                 for account in action.accounts() {
                     route.is_transaction |= count_payee(home(account)).is_some();
                 }
+                for payer in request.other_payers().filter(|it| home(*it) != own) {
+                    if let Some(part) = parts.get_mut(home(payer)) {
+                        part.batch.fenced.push(request.scoped_key().of_payer(payer));
+                    }
+                }
                 let accounts = action.accounts().map(|it| (home(it), Place::of(&it)));
                 needs.accounts = lookahead.add_accounts(accounts);
             }
@@ -267,9 +272,10 @@ impl Group<'_, '_> {
 }
 
 impl Neighbours for Group<'_, '_> {
-    fn ledger(&mut self, shard: u16) -> &mut Ledger {
+    fn with_fetched(&mut self, shard: u16) -> (&mut Ledger, &Fetched) {
         let place = usize::from(shard.wrapping_sub(self.first));
-        self.shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART).ledger
+        let it = self.shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
+        (&mut *it.ledger, it.fetched)
     }
 }
 

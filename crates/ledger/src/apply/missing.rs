@@ -1,12 +1,13 @@
 //! Names the records that a batch needs from the volumes, because apply itself does no IO (A1).
 
 use crate::accounts::freeze_orders::FreezeOrder;
-use crate::accounts::transfer::keys_of_other_payers;
 use crate::history::cold::ColdName;
 use crate::ledger::Ledger;
 use crate::model::key::{Operation, ScopedKey};
 use crate::orders::product::Input;
 use crate::protocol::batch::{Batch, Command, Request};
+use crate::protocol::message::Message;
+use crate::protocol::message::two_phase::Kind;
 
 impl Ledger {
     /// Calls `ask` for every record that the batch needs and that is not in memory. The caller
@@ -32,6 +33,36 @@ impl Ledger {
         }
         for request in batch.requests() {
             self.missing_for_request(request, &may_be_cold, &mut ask);
+        }
+        self.missing_for_fences(batch.fenced.iter().copied(), &may_be_cold, &mut ask);
+    }
+
+    #[inline(never)]
+    fn missing_for_payers(
+        &self,
+        request: &Request,
+        may_be_cold: &impl Fn(&ScopedKey) -> bool,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        if let Command::Deliver { message: Some((_, Message::Transaction(message))), .. } =
+            &request.command
+            && let Kind::Fence(first, payers) = &message.kind
+        {
+            self.missing_for_fences(payers.iter().map(|it| first.of_payer(*it)), may_be_cold, ask);
+        }
+        let payers = request.other_payers().filter(|it| self.is_here(it));
+        let keys = payers.map(|it| request.scoped_key().of_payer(it));
+        self.missing_for_fences(keys, may_be_cold, ask);
+    }
+
+    fn missing_for_fences(
+        &self,
+        keys: impl Iterator<Item = ScopedKey>,
+        may_be_cold: &impl Fn(&ScopedKey) -> bool,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        for key in keys.flat_map(ScopedKey::read_by_fence) {
+            self.missing_outcome(key, may_be_cold, ask);
         }
     }
 
@@ -79,16 +110,16 @@ impl Ledger {
             Command::Audit { .. } => self.missing_range(&mut ask),
             Command::Transaction { action, .. } => {
                 self.missing_for_transaction(action, &mut ask);
+                self.missing_for_payers(request, &may_be_cold, &mut ask);
             }
             Command::Freeze { account, .. }
             | Command::Unfreeze { account, .. }
             | Command::OperatorFreeze { account, .. } => {
                 self.missing_newest(FreezeOrder::parent(request.tenant, *account), &mut ask);
             }
-            Command::MultiTransfer { legs, .. } => {
-                for other in keys_of_other_payers(request, legs) {
-                    self.missing_outcome(other, &may_be_cold, &mut ask);
-                }
+            Command::MultiTransfer { .. }
+            | Command::Deliver { message: Some((_, Message::Transaction(_))), .. } => {
+                self.missing_for_payers(request, &may_be_cold, &mut ask);
             }
             Command::Open { .. }
             | Command::Close { .. }

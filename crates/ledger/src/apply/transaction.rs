@@ -9,11 +9,16 @@ use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::protocol::batch::Request;
 use crate::protocol::message::Annotated;
+use crate::protocol::message::two_phase::Kind;
 use crate::protocol::outcome::{Answer, RequestResult};
 
 /// The ledgers of a joint step.
 pub(super) trait Neighbours {
-    fn ledger(&mut self, shard: u16) -> &mut Ledger;
+    fn with_fetched(&mut self, shard: u16) -> (&mut Ledger, &Fetched);
+
+    fn ledger(&mut self, shard: u16) -> &mut Ledger {
+        self.with_fetched(shard).0
+    }
 }
 
 /// Applies a transaction's request on its coordinator, and runs the protocol to its end.
@@ -38,13 +43,17 @@ pub(super) fn apply(
         let Some(messages) = messages.filter(|all| !all.is_empty()) else { break };
         let annotation = annotation.take();
         for (peer, message) in messages {
-            let other = shards.ledger(peer);
-            if let Some(annotation) = &annotation {
+            let (other, its_records) = shards.with_fetched(peer);
+            if let Some(annotation) = &annotation
+                && !matches!(message.kind, Kind::Fence(..))
+            {
                 key.into_iter().for_each(|key| other.keys.keep(key));
                 other.store_annotation(object, annotation);
             }
-            if let Some(answer) = other.take_transaction(position, coordinator, message) {
-                shards.ledger(coordinator).take_transaction(position, peer, answer);
+            if let Some(answer) =
+                other.take_transaction(position, coordinator, message, its_records)
+            {
+                shards.ledger(coordinator).take_transaction(position, peer, answer, fetched);
             }
         }
     }

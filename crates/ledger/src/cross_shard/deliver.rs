@@ -10,6 +10,7 @@ use crate::accounts::protection::DebitId;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::channels::{MessageOrdering, Pending, REFUSED_MAX};
 use crate::history::cold::Incoming;
+use crate::history::fetched::Fetched;
 use crate::history::journal::{BlockMode, Journal, PlainLeg, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
@@ -37,6 +38,7 @@ impl Ledger {
         from: u16,
         acked: u64,
         message: Option<&(u64, Message)>,
+        fetched: &Fetched,
     ) -> Answer {
         let refused = Answer { outcome: Err(Rejection::InvalidCommand), replayed: false };
         if tenant != TenantId(0) || from == self.books.shard || from > self.books.shards.meta() {
@@ -90,7 +92,7 @@ impl Ledger {
             Message::Privacy(message) => self.take_privacy(from, *number, message),
             Message::Treasury(message) => self.take_treasury(position, from, *number, message),
             Message::Transaction(message) => {
-                self.deliver_transaction(position, from, message);
+                self.deliver_transaction(position, from, message, fetched);
                 self.output.unanswered.push((from, *number, None));
             }
             Message::Freeze(freeze) => self.take_freeze(from, freeze),

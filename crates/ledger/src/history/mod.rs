@@ -20,6 +20,7 @@ pub(crate) mod fetched;
 mod forget;
 pub(crate) mod frozen;
 pub(crate) mod journal;
+mod other_payers;
 mod outcomes;
 pub(crate) mod recent;
 mod references;

@@ -500,6 +500,25 @@ impl Request {
         }
     }
 
+    /// The payers of a multi-leg transfer or a new transaction other than its subject, with repetitions.
+    pub fn other_payers(&self) -> impl Iterator<Item = AccountId> {
+        let command = self.command.bare();
+        let transfer =
+            if let Command::MultiTransfer { legs, .. } = command { legs.as_slice() } else { &[] };
+        let transaction = if let Command::Transaction { action, .. } = command
+            && action.creates()
+            && action.target().is_none()
+        {
+            action.legs()
+        } else {
+            &[]
+        };
+        let payers = transfer.iter().map(|leg| leg.debit);
+        let payers = payers.chain(transaction.iter().map(|leg| leg.debit)).take(LEGS_MAX);
+        let subject = command.subject();
+        payers.filter(move |payer| payer.to_u128() != subject)
+    }
+
     /// The [`Command::Deny`] for this request, under the same key. Fails with
     /// [`BatchError::TooLarge`] if this request does not fit a record.
     pub fn denied(&self) -> Result<Self, BatchError> {
@@ -626,6 +645,8 @@ pub struct Batch {
     requests: Vec<Request>,
     fingerprints: Vec<u128>,
     role: Role,
+    /// The keys that transactions of the group's other shards fence on this one. They are not encoded.
+    pub(crate) fenced: Vec<ScopedKey>,
 }
 
 /// Which part of its log entry a batch is. That bounds the timers of its step, and is not encoded.
@@ -673,19 +694,31 @@ impl Batch {
             put_record(request, &mut record)?;
             fingerprints.push(fingerprint(request, record.get(2..).unwrap_or(&[])));
         }
-        Ok(Self { at, requests, fingerprints, role: Role::Whole })
+        Ok(Self { at, requests, fingerprints, role: Role::Whole, fenced: Vec::new() })
     }
 
     /// A batch that only advances log time.
     #[must_use]
     pub const fn empty(at: Time) -> Self {
-        Self { at, requests: Vec::new(), fingerprints: Vec::new(), role: Role::Whole }
+        Self {
+            at,
+            requests: Vec::new(),
+            fingerprints: Vec::new(),
+            role: Role::Whole,
+            fenced: Vec::new(),
+        }
     }
 
     /// An empty batch for the messages that a group's shards send each other within an entry.
     #[must_use]
     pub const fn round(at: Time) -> Self {
-        Self { at, requests: Vec::new(), fingerprints: Vec::new(), role: Role::Round }
+        Self {
+            at,
+            requests: Vec::new(),
+            fingerprints: Vec::new(),
+            role: Role::Round,
+            fenced: Vec::new(),
+        }
     }
 
     pub(crate) const fn role(&self) -> Role {
@@ -701,6 +734,7 @@ impl Batch {
         self.at = at;
         self.requests.clear();
         self.fingerprints.clear();
+        self.fenced.clear();
     }
 
     #[inline]
@@ -759,6 +793,7 @@ impl Batch {
             requests: Vec::with_capacity(count),
             fingerprints: Vec::with_capacity(count),
             role: Role::Whole,
+            fenced: Vec::new(),
         };
         Self::decode_records(records, count, |request, fingerprint| {
             batch.push(request, fingerprint);

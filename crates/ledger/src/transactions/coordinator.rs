@@ -48,7 +48,7 @@ impl Ledger {
     pub(crate) fn transact(
         &mut self,
         position: u16,
-        Request { tenant, command, .. }: &Request,
+        asked: &Request,
         subject: u128,
         action: &TransactionAction,
         fetched: &Fetched,
@@ -58,7 +58,7 @@ impl Ledger {
         if !self.has(action.feature()) || !is_addressed || action.legs().len() > LEGS_MAX {
             return Err(Rejection::InvalidCommand);
         }
-        let (tenant, request) = (*tenant, self.transfer_at(position));
+        let (tenant, request) = (asked.tenant, self.transfer_at(position));
         let flexible = Flexible::of(action);
         let (id, it) = match action {
             TransactionAction::Create { legs, mode }
@@ -67,8 +67,8 @@ impl Ledger {
                 let origin = self.origin(tenant, None);
                 let value_date = self.request_date().map(|dated| dated.date);
                 let whole = Part { tenant, origin, mode: *mode, reverses: None, value_date, legs };
-                let it = self.begin_transaction(request, whole, Vec::new(), flexible)?;
-                if let Some(first) = command.attachments().and_then(|it| it.renumbered_from) {
+                let it = self.begin_fenced(request, asked, whole, flexible, fetched)?;
+                if let Some(first) = asked.command.attachments().and_then(|it| it.renumbered_from) {
                     self.record_renumbering(request, first);
                 }
                 (request, it)
@@ -100,6 +100,27 @@ impl Ledger {
             Some(outcome) => outcome.map(|()| None),
             None => Ok(Some(Dispatch::for_transaction())),
         }
+    }
+
+    /// Begins a new transaction, and uses up its key for all its payers. One that this shard rejects at once leaves them their keys.
+    fn begin_fenced(
+        &mut self,
+        id: TransferId,
+        request: &Request,
+        whole: Part,
+        flexible: Option<Flexible>,
+        fetched: &Fetched,
+    ) -> Result<Coordinated, Rejection> {
+        if !self.has(Feature::OtherPayers) || request.other_payers().next().is_none() {
+            return self.begin_transaction(id, whole, Vec::new(), flexible);
+        }
+        let (key, others) = (request.scoped_key(), self.check_other_payers(request, fetched)?);
+        self.output.fence = Some(key);
+        let begun = self.begin_transaction(id, whole, Vec::new(), flexible);
+        self.output.fence = None;
+        let it = begun?;
+        self.fence(key, others);
+        Ok(it)
     }
 
     fn begin_transaction(
@@ -255,6 +276,13 @@ impl Ledger {
         let shards = accounts.fold(0, |bits, account| bits | shard_bit(self.shard_of(&account)));
         it.waiting = shards & !shard_bit(self.books.shard);
         for peer in shards_in(it.waiting) {
+            if let Some(key) = self.output.fence {
+                let payers = it.whole.legs.iter().map(|(_, leg)| leg.debit);
+                let payers: Vec<_> = payers.filter(|payer| self.shard_of(payer) == peer).collect();
+                if !payers.is_empty() {
+                    self.send_transaction(peer, id, Kind::Fence(key, payers));
+                }
+            }
             self.send_transaction(peer, id, message(self, &it.whole, peer));
         }
     }

@@ -1,10 +1,12 @@
 //! Sends and handles the messages of two-phase commit.
 
+use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::model::id::TransferId;
+use crate::model::id::{AccountId, TransferId};
+use crate::model::key::ScopedKey;
 use crate::protocol::batch::LEGS_MAX;
 use crate::protocol::message::Message;
-use crate::protocol::message::two_phase::{Kind, TransactionMessage};
+use crate::protocol::message::two_phase::{Kind, TransactionMessage, Veto};
 
 impl Ledger {
     pub(super) fn send_transaction(&mut self, peer: u16, id: TransferId, kind: Kind) {
@@ -22,11 +24,12 @@ impl Ledger {
         position: u16,
         from: u16,
         message: &TransactionMessage,
+        fetched: &Fetched,
     ) {
         for (currency, minor) in message.money() {
             self.cuts.arrived(from, *currency, *minor);
         }
-        if let Some(answer) = self.take_transaction(position, from, message.clone()) {
+        if let Some(answer) = self.take_transaction(position, from, message.clone(), fetched) {
             self.send_transaction(from, answer.id, answer.kind);
         }
     }
@@ -37,6 +40,7 @@ impl Ledger {
         position: u16,
         from: u16,
         TransactionMessage { id, kind }: TransactionMessage,
+        fetched: &Fetched,
     ) -> Option<TransactionMessage> {
         let kind = match kind {
             Kind::Vote(veto) => {
@@ -56,6 +60,9 @@ impl Ledger {
             Kind::Report(report) => {
                 self.take_report(id, report);
                 return None;
+            }
+            Kind::Fence(first, payers) => {
+                Kind::Vote(Some(self.take_fence(first, payers, fetched)?))
             }
             // No coordinator sends such a part, and it could not be posted.
             Kind::Prepare(part) | Kind::Reserve(part, _)
@@ -96,5 +103,16 @@ impl Ledger {
             }
         };
         Some(TransactionMessage { id, kind })
+    }
+
+    /// After a veto, the coordinator ignores this shard's next vote.
+    fn take_fence(
+        &mut self,
+        first: ScopedKey,
+        payers: Vec<AccountId>,
+        fetched: &Fetched,
+    ) -> Option<Veto> {
+        let keys = self.keys_to_fence(first, payers.into_iter().take(LEGS_MAX), fetched);
+        keys.map(|keys| self.fence(first, keys)).err().map(|why| Veto::debit(0, why))
     }
 }

@@ -15,6 +15,7 @@
 //!
 //! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still veto it.
 //! Each of its payers gets an event for each state (`events`).
+//! With several payers, a `Fence` precedes the first question, and uses up the key for them (`history/other_payers.rs`).
 //! A reversal is a transaction with the legs inverted. Within a group, the messages skip the channels (`apply/transaction.rs`).
 //! Legs that take what their payers have need a round before all this (`sizing`).
 //!

@@ -82,6 +82,34 @@ fn a_multi_leg_transfer_pays_once_under_any_of_its_payers() {
 }
 
 #[test]
+fn a_multi_leg_transfer_uses_its_key_up_for_every_payer() {
+    let (currency, amount) = (Currency::CNY, Amount::from_minor(5).unwrap());
+    let legs = [0, 1].map(|it| Leg { debit: account(it), credit: account(2), amount }).into();
+    let both = request(7, Command::MultiTransfer { initiator: account(0), currency, legs });
+    for (level, alone) in [(LEVEL_5, Ok(false)), (LEVEL_MAX, Err(Rejection::KeyReused))] {
+        let mut world = at_level(level);
+        assert_eq!(send(&mut world, both.clone()), Ok(false));
+        world.checkpoint();
+        assert_eq!(send(&mut world, pay(1, 5)), alone);
+    }
+}
+
+#[test]
+fn a_credentials_rejection_leaves_its_key_to_a_payment_with_others() {
+    let mut world = at_level(LEVEL_MAX);
+    let mut too_much = pay(1, 2_000);
+    too_much.attach(|it| it.credential = Some(CredentialKind::Session));
+    send(&mut world, too_much).unwrap_err();
+    world.checkpoint();
+    let (currency, amount) = (Currency::CNY, Amount::from_minor(5).unwrap());
+    let legs = [0, 1].map(|it| Leg { debit: account(it), credit: account(2), amount }).into();
+    let both = request(7, Command::MultiTransfer { initiator: account(0), currency, legs });
+    assert_eq!(send(&mut world, both), Ok(false));
+    let spare = Request { key: pay(1, 5).scoped_key().spare(None).key, ..pay(1, 5) };
+    assert_eq!(send(&mut world, spare), Err(Rejection::KeyReused));
+}
+
+#[test]
 fn an_early_key_leaves_no_time_in_its_volume() {
     let mut world = at_level(LEVEL_MAX);
     let now = world.at;

@@ -1,6 +1,7 @@
 //! Tests atomic transactions: an example for each rule, and races against a model.
 
 mod flexible;
+mod other_payers;
 mod races;
 
 use ledger::batch::LEGS_MAX;

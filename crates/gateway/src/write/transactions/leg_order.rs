@@ -1,7 +1,8 @@
 //! Makes a transaction pay once, in whichever order a retry lists its legs.
 //!
 //! The ledger scopes a key by the first payer, and fingerprints the legs in order, because a leg may spend what an earlier one
-//! brought. So the gateway sends every attempt in the order of the first one, and the ledger replays it.
+//! brought. It refuses the key to the other payers. So the gateway sends every attempt in the order of the first one, and the ledger
+//! replays it.
 //!
 //! | Can another order have another first payer? | The first order is |
 //! | --- | --- |
@@ -17,7 +18,7 @@ use wire::convert::{self, Intent, LegSet};
 
 use super::Resolver;
 use super::leg_indexes::note_renumbering;
-use crate::reads::{ReadOptions, read};
+use crate::reads::{ReadOptions, is_fence, read};
 use crate::write::WriteError;
 
 /// Whether the first payer depends on the order of the `listed` legs. Those of a split or an exchange always follow them.
@@ -120,8 +121,10 @@ impl Resolver<'_> {
         }
     }
 
+    /// A fence is no outcome: the first attempt leaves one for each of its other payers.
     async fn has_outcome(&self, key: ScopedKey) -> Result<bool, Status> {
-        self.reads.is_known(&self.payment_key(key).await?, self.deadline).await
+        let reply = self.reads.find_reply(&self.payment_key(key).await?, self.deadline).await?;
+        Ok(reply.is_some_and(|it| !is_fence(it)))
     }
 
     /// Records this order of the legs, or returns the one that was recorded first.

@@ -4,6 +4,7 @@ use bincode::{Decode, Encode};
 
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, TenantId, TransferId};
+use crate::model::key::ScopedKey;
 use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
 use crate::protocol::message::payment::Origin;
@@ -59,6 +60,9 @@ impl Veto {
 
 impl From<Veto> for Rejection {
     fn from(Veto { leg, cause }: Veto) -> Self {
+        if cause.number == Self::KeyReused.number() {
+            return Self::KeyReused;
+        }
         Self::LegRejected { leg: leg.into(), cause }
     }
 }
@@ -95,6 +99,8 @@ pub(crate) enum Kind {
     CommitPart(Vec<(Currency, i64)>, Option<ValueDate>, LegAmounts),
     /// Has no answer.
     Report(StateReport),
+    /// Uses up the first payer's key for these payers. It precedes the first question, and has no answer but a veto.
+    Fence(ScopedKey, Vec<AccountId>),
 }
 
 /// A held transaction's new state, for the events of its payers on the receiving shard.

@@ -90,6 +90,24 @@ impl Books {
         assert_eq!(first["transfer"], self.look_up(ann, "shared").unwrap());
     }
 
+    fn without_the_first_payer(&self) {
+        let Self { ann, amy, bo, shop, .. } = *self;
+        self.send("dropped", &[(ann, shop, 1), (bo, shop, 2)]);
+        assert_eq!(self.send("dropped", &[(bo, shop, 2)])["code"], "KEY_REUSED");
+        assert_eq!(self.send("dropped", &[(amy, shop, 1), (bo, shop, 2)])["code"], "KEY_REUSED");
+    }
+
+    fn up_to(&self) {
+        let Self { ann, bo, shop, .. } = *self;
+        let send = |legs: [Leg; 2]| {
+            let mut body = body(&legs);
+            (0..2).for_each(|index| body["legs"][index]["up_to"] = json!(true));
+            create(&self.cluster.http, "up to", &body)
+        };
+        let first = send([(ann, shop, 1), (bo, shop, 2)]);
+        assert_replays(&send([(bo, shop, 2), (ann, shop, 1)]), &first);
+    }
+
     fn two_callers(&self) {
         let Self { ann, bo, shop, .. } = *self;
         let http = self.cluster.http.as_str();
@@ -140,6 +158,9 @@ impl Books {
         assert!(err.contains("KEY_REUSED"), "{out}{err}");
         self.cluster.json(&words(amy, ann));
         self.look_up(amy, "both").unwrap();
+        let alone = format!("transfer {ann} {shop} 0.01 --currency CNY --idempotency-key both");
+        let (_, out, err) = self.cluster.run(&alone);
+        assert!(err.contains("KEY_REUSED"), "{out}{err}");
     }
 }
 
@@ -153,6 +174,8 @@ fn the_same_legs_in_any_order_pay_once() {
     assert_eq!(books.takings(Books::other_first_payer), 9);
     assert_eq!(books.takings(Books::one_payer), 5);
     assert_eq!(books.takings(Books::other_legs), 3);
+    assert_eq!(books.takings(Books::without_the_first_payer), 3);
+    assert_eq!(books.takings(Books::up_to), 3);
     assert_eq!(books.takings(Books::two_callers), 30);
     assert_eq!(books.takings(Books::rejected), 0);
     assert_eq!(books.takings(Books::unrecorded), 3);
