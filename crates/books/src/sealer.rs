@@ -53,6 +53,9 @@ pub struct Sealer {
     shards: u16,
     day: Option<Day>,
     has_started: bool,
+    /// The last day that it continued from the leader's progress.
+    resumed: Option<u64>,
+    compared: u64,
 }
 
 #[derive(Debug)]
@@ -114,19 +117,26 @@ impl Sealer {
         Ok(step)
     }
 
+    /// Whether the last [`Comparison`] owes nothing to the leader's progress, which may be wrong.
+    #[must_use]
+    pub fn has_hashed_alone(&self) -> bool {
+        self.resumed != Some(self.compared)
+    }
+
     /// Continues from the logged progress if that is far ahead. Returns the bytes that it covers.
-    fn skip_ahead(&self, day: &mut Day) -> u64 {
+    fn skip_ahead(&mut self, day: &mut Day) -> u64 {
         let Ok(Progress { cursor, heads, bytes }) = codec::get_cold(&self.chain.progress) else {
             return 0;
         };
         let number = self.chain.sealed.saturating_add(1);
         if (number, bytes) > (day.number, day.bytes.saturating_add(PROGRESS_BYTES)) {
             *day = Day { number, cursor, hasher: DayHasher::resume(heads), bytes, hashed_to: 0 };
+            self.resumed = Some(number);
         }
         bytes
     }
 
-    async fn step_ended<S: Source>(&self, source: &S, day: &mut Day) -> Read<Step, S> {
+    async fn step_ended<S: Source>(&mut self, source: &S, day: &mut Day) -> Read<Step, S> {
         let (place, end) = ended(source, day.number).await?;
         if !day.hash(source, place, self.chain.last_record).await? {
             return Ok(Step::More);
@@ -139,6 +149,7 @@ impl Sealer {
         }
         let sealed = sealed_hash(source, date).await?;
         *day = Day::start(source, number.saturating_add(1)).await?;
+        self.compared = number;
         Ok(Step::Compared(Comparison { date, own, sealed }))
     }
 }

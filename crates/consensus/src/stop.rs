@@ -51,6 +51,11 @@ pub enum StopReason {
         /// The entry after which they differ.
         index: u64,
     },
+    /// This replica's records of a day differ from a majority's. Keep the data directory for analysis, and rejoin under a new id.
+    #[error(
+        "shard {shard}'s group: the hash of a day's books differs from a majority's (DIVERGED)"
+    )]
+    OtherBooks { shard: u16 },
     /// The disk has lost writes that the node had acknowledged. The node must rejoin under a new
     /// id.
     #[error("shard {shard}: the disk went backwards: {forgotten}")]
@@ -109,7 +114,7 @@ impl StopReason {
         match self {
             Self::Log(error) => error.advice(),
             Self::Store { error, .. } | Self::Roster { error } => error.advice(),
-            Self::Forgot { .. } | Self::Diverged { .. } => ADVICE_NEW_ID,
+            Self::Forgot { .. } | Self::Diverged { .. } | Self::OtherBooks { .. } => ADVICE_NEW_ID,
             Self::DiskReplaced => {
                 "check --data, and that the volume is mounted: with its own directory the node starts as usual. Only if that \
                  directory is lost, let an empty node join under a new id (`paycore cluster replace-node --help`). If it was just \

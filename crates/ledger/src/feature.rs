@@ -426,6 +426,8 @@ features! {
         RiskRules,
         /// A bank payment carries no note, and a restored cluster goes by the clock instead of asking its banks what was paid.
         CardRecovery,
+        /// A replica whose hash of a day differs from a majority's keeps serving.
+        ComparedDays,
     }
 
     LEVEL_NEXT {

@@ -4,6 +4,9 @@
 //! replica that differs from a majority of the voters has a bug or bad memory, and stops. If all
 //! voters have reported and no majority agrees, the correct state is unknown, and the group refuses
 //! writes.
+//!
+//! The replicas' hashes of each day's books are compared in the same way, except that writes go on without a majority: the ledgers
+//! that decide them agree.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -20,6 +23,12 @@ const KEPT_MAX: usize = 64;
 /// Digests per heartbeat: twice the number of heartbeats between two comparisons under full load.
 const TOLD_MAX: usize = 8;
 
+/// Set in the index of a day's hash, whose other bits are the date. No log is that long.
+pub(crate) const DAY: u64 = 1 << 63;
+
+/// Days per heartbeat. Replicas reach a new day at different times.
+const DAYS_TOLD: usize = 2;
+
 pub(crate) fn is_compared(index: u64) -> bool {
     index.is_multiple_of(COMPARE_EVERY)
 }
@@ -32,6 +41,8 @@ pub(crate) enum Verdict {
     Alone { index: u64 },
     /// All voters have reported on this entry, and no majority agrees.
     NoMajority { index: u64 },
+    /// This replica's hash of a day differs from a majority's.
+    OtherBooks,
 }
 
 /// The recent digests of one group's replicas.
@@ -67,11 +78,15 @@ impl Digests {
         self.own.back().copied()
     }
 
-    /// Compares the digests of every entry on which both this replica and a peer have reported.
     pub(crate) fn verdict(&self, node: u64, voters: &BTreeSet<u64>) -> Verdict {
+        self.verdicts(node, voters).next().unwrap_or(Verdict::Agreed)
+    }
+
+    /// The disagreements among the digests on which both this replica and a peer have reported.
+    fn verdicts(&self, node: u64, voters: &BTreeSet<u64>) -> impl Iterator<Item = Verdict> {
         let majority = (voters.len() / 2).saturating_add(1);
-        for own in &self.own {
-            let Some(theirs) = self.theirs.get(&own.index) else { continue };
+        self.own.iter().filter_map(move |own| {
+            let theirs = self.theirs.get(&own.index)?;
             let voices = theirs.iter().map(|(node, digest)| (*node, *digest));
             let voices =
                 voices.chain([(node, own.digest)]).filter(|(node, _)| voters.contains(node));
@@ -84,12 +99,40 @@ impl Digests {
             }
             let winner = counts.into_iter().find(|(_, count)| *count >= majority);
             match winner.map(|(digest, _)| digest) {
-                Some(digest) if digest != own.digest => return Verdict::Alone { index: own.index },
-                None if heard == voters.len() => return Verdict::NoMajority { index: own.index },
-                Some(_) | None => {}
+                Some(digest) if digest != own.digest => Some(Verdict::Alone { index: own.index }),
+                None if heard == voters.len() => Some(Verdict::NoMajority { index: own.index }),
+                Some(_) | None => None,
             }
+        })
+    }
+}
+
+/// The digests of ledgers and the hashes of days, which share a list in a heartbeat.
+#[derive(Debug, Default)]
+pub(crate) struct Compared {
+    pub(crate) ledgers: Digests,
+    pub(crate) days: Digests,
+}
+
+impl Compared {
+    pub(crate) fn note(&mut self, node: u64, all: &[DigestAt]) {
+        for at in all {
+            let kind = if at.index & DAY == 0 { &mut self.ledgers } else { &mut self.days };
+            kind.note(node, &[*at]);
         }
-        Verdict::Agreed
+    }
+
+    pub(crate) fn newest(&self) -> Vec<DigestAt> {
+        let mut all = self.ledgers.newest();
+        all.extend(self.days.own.iter().rev().take(DAYS_TOLD));
+        all
+    }
+
+    pub(crate) fn verdict(&self, node: u64, voters: &BTreeSet<u64>) -> Verdict {
+        let verdict = self.ledgers.verdict(node, voters);
+        let is_alone =
+            || self.days.verdicts(node, voters).any(|it| matches!(it, Verdict::Alone { .. }));
+        if verdict == Verdict::Agreed && is_alone() { Verdict::OtherBooks } else { verdict }
     }
 }
 
@@ -126,6 +169,21 @@ mod tests {
             Verdict::Alone { index: 2_000 },
             "but listen"
         );
+    }
+
+    #[test]
+    fn only_a_majority_against_its_hash_of_a_day_stops_a_replica() {
+        let (mut compared, voters) = (Compared::default(), BTreeSet::from([1, 2, 3]));
+        let mut day = |date: u64, [own, second, third]: [u128; 3]| {
+            let at = |digest| DigestAt { index: DAY | date, digest };
+            compared.days.note_own(at(own));
+            compared.note(2, &[at(second)]);
+            compared.note(3, &[at(third)]);
+            compared.verdict(1, &voters)
+        };
+        assert_eq!(day(1, [7, 7, 8]), Verdict::Agreed);
+        assert_eq!(day(2, [7, 8, 9]), Verdict::Agreed);
+        assert_eq!(day(3, [7, 8, 8]), Verdict::OtherBooks);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use tokio::sync::{OwnedMutexGuard, watch};
 
 use crate::failpoint::Plant;
 use crate::group::checkpoint::Mark;
-use crate::group::digest::{Digests, Verdict};
+use crate::group::digest::{Compared, Verdict};
 use crate::group::seal::Sealed;
 use crate::meter::Meter;
 use crate::peers::messages::DigestAt;
@@ -47,7 +47,7 @@ pub(crate) struct GroupState {
     pub(crate) is_settling: AtomicBool,
     /// The last entry left messages undelivered after its final round.
     pub(crate) has_backlog: AtomicBool,
-    digests: Mutex<Digests>,
+    digests: Mutex<Compared>,
     voters: Mutex<BTreeSet<u64>>,
     /// No majority agrees on the digests, so proposals are refused.
     is_disputed: AtomicBool,
@@ -141,7 +141,7 @@ impl GroupState {
         }
     }
 
-    pub(crate) fn digests(&self) -> MutexGuard<'_, Digests> {
+    pub(crate) fn digests(&self) -> MutexGuard<'_, Compared> {
         // Each update is self-contained, so a poisoned lock still guards a valid state.
         self.digests.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -180,7 +180,7 @@ impl GroupState {
         if super::digest::is_compared(index) && !self.is_sealed() {
             let digest =
                 self.shards.iter().map(|shard| self.digest_of(shard)).fold(0, u128::wrapping_add);
-            self.digests().note_own(DigestAt { index, digest });
+            self.digests().ledgers.note_own(DigestAt { index, digest });
         }
     }
 

@@ -6,10 +6,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ledger::GroupId;
+use ledger::days::Date;
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 
 use crate::group::Group;
+use crate::group::digest::DAY;
+use crate::peers::messages::DigestAt;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReplicaStatus {
@@ -64,6 +67,12 @@ impl Group {
         status.voters.iter().filter(hears).count() > status.voters.len() / 2
     }
 
+    /// Publishes this replica's hash of a day of all its shards. The node stops if a majority has another.
+    /// Needs [`ledger::Feature::ComparedDays`], because earlier releases would take it for a digest.
+    pub fn note_day(&self, date: Date, hash: u128) {
+        self.state.digests().days.note_own(DigestAt { index: DAY | date.0, digest: hash });
+    }
+
     /// Whether the group's replicas have diverged without a majority, so that proposals are
     /// refused.
     #[must_use]
@@ -104,7 +113,7 @@ impl Group {
             applied: self.state.applied_index(),
             checkpoint: self.state.mark().filter(|mark| mark.is_written).map(|mark| mark.index),
             purged: metrics.purged.map(|purged| purged.index),
-            digest: self.state.digests().last().map(|at| (at.index, at.digest)),
+            digest: self.state.digests().ledgers.last().map(|at| (at.index, at.digest)),
             log_bytes: self.keeper.log.bytes_held(),
             matched: matched
                 .map(|(node, matched)| (*node, matched.map(|matched| matched.index)))

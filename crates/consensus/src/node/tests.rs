@@ -75,6 +75,24 @@ async fn a_replica_that_differs_from_a_majority_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_books_differ_from_a_majority_stops_alone() {
+    let cluster = Cluster::new(3, 1).await;
+    let opened = cluster.propose(0, &accounts()).await;
+    cluster.applied_everywhere(0, opened.index).await;
+    let odd = cluster.leader(0).await;
+    for id in 1..=3 {
+        cluster.replica(id, 0).group().note_day(ledger::days::Date(20_000), u128::from(id == odd));
+    }
+    let mut stopped = cluster.nodes[&odd].node.stopped();
+    let reason = soon("it stops", stopped.wait_for(Option::is_some)).await.unwrap().clone();
+    assert!(matches!(reason, Some(StopReason::OtherBooks { shard: 0 })), "{reason:?}");
+    for id in (1..=3).filter(|id| *id != odd) {
+        assert!(cluster.nodes[&id].node.stopped().borrow().is_none());
+        assert!(!cluster.replica(id, 0).group().is_disputed());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_a_majority_nothing_more_is_written() {
     let cluster = Cluster::new(3, 1).await;
     let opened = cluster.propose(0, &accounts()).await;

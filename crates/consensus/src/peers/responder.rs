@@ -410,6 +410,9 @@ impl Responder {
             digest::Verdict::Alone { index } => {
                 state.first().stop.stop(StopReason::Diverged { shard: state.id.first(), index });
             }
+            digest::Verdict::OtherBooks => {
+                state.first().stop.stop(StopReason::OtherBooks { shard: state.id.first() });
+            }
             digest::Verdict::NoMajority { index } => {
                 tracing::error!(
                     shard = state.id.first(),

@@ -41,6 +41,13 @@ impl Api {
         SysRng.try_fill_bytes(&mut seed).map_err(|_| Failure::Overloaded)?;
         let on = |shard| new_envelope(asked, grant.context(), seed, shard);
         let local = on(EnvelopeShard::OfSender)?;
+        if !asked.receivers.is_empty() {
+            let id =
+                |it: &v1::DirectedShare| named_account("receivers", &it.account, grant.context());
+            let named: Vec<_> = asked.receivers.iter().map(id).collect::<Result<_, _>>()?;
+            Box::pin(self.writer.refuse_closed_receivers(&local.pay, &named, caller.deadline))
+                .await?;
+        }
         if let Some(payer) = local.pay.payer.filter(|_| asked.is_within_limits) {
             Box::pin(self.ensure_customer(grant, &asked.idempotency_key, payer, &caller)).await?;
         }

@@ -106,6 +106,7 @@ impl Wallets for Api {
             new.drop_receivers();
         }
         self.writer.make_authorized(&mut new, &caller).await?;
+        let options = ReadOptions::fresh(caller.deadline);
         let posted = if let Some(password) = new.password.clone() {
             let action = |proof| Action::Wallet(new.action(Some(proof)));
             self.ask_with_password(new.owner, password, action, caller).await?
@@ -116,6 +117,12 @@ impl Wallets for Api {
                 .or_missing(Rejection::PasswordNotSet)?
         };
         new.move_envelopes();
+        if posted.replayed {
+            // A payment or a new password may have ended it since.
+            let id = convert::customer_of(grant.tenant, new.owner.account);
+            let (record, now, _) = self.reads.order(grant.context(), id, options).await?;
+            return Ok(Response::new(new.replayed(&posted, &record, now)));
+        }
         Ok(Response::new(new.created(&posted)))
     }
 

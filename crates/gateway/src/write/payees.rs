@@ -6,15 +6,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::join;
+use futures::future::{join, join_all};
 use futures::{StreamExt, stream};
-use ledger::{Account, AccountId, Command, Currency, Feature, OrderId, Rejection, TenantId, Time};
+use ledger::{
+    Account, AccountId, Command, Currency, Feature, OrderId, Rejection, ScopedKey, TenantId, Time,
+};
 use products::envelope::{self, OPEN_MS};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::Intent;
 
-use super::error::Halt;
+use super::error::{Halt, WriteError};
+use super::other_scope::{payer, scopes};
 use super::pipeline::Writer;
 use super::router::Router;
 use crate::known_currencies::KnownCurrencies;
@@ -51,6 +54,13 @@ pub(super) enum Promise {
 
 /// `None` if the ledger shall decide.
 type Verdict = Result<Option<Rejection>, Status>;
+
+/// Leaves most of a call's time to its write.
+fn end_of_reads(deadline: Instant) -> Instant {
+    let now = Instant::now();
+    let wait = deadline.saturating_duration_since(now).checked_div(2).unwrap_or_default().min(WAIT);
+    now.checked_add(wait).unwrap_or(now)
+}
 
 impl Router {
     /// Whether a claim may be sent without a read.
@@ -95,10 +105,7 @@ impl Writer {
         requests: &mut [Result<Intent, Halt>],
         deadline: Instant,
     ) {
-        let now = Instant::now();
-        let wait =
-            deadline.saturating_duration_since(now).checked_div(2).unwrap_or_default().min(WAIT);
-        let reads_end = now.checked_add(wait).unwrap_or(now);
+        let reads_end = end_of_reads(deadline);
         self.learn_about_claims(requests, reads_end).await;
         let opens = |it: &Intent| {
             let Command::Open { account, .. } = it.request.command.bare() else { return None };
@@ -116,6 +123,47 @@ impl Writer {
             }
         }
         stream::iter(checks).buffer_unordered(AT_ONCE).collect::<()>().await;
+    }
+
+    /// Fails if a new request, under one of its `keys`, names a closed account. No money depends on this, so an account that
+    /// cannot be read passes.
+    pub(crate) async fn refuse_closed(
+        &self,
+        keys: &[ScopedKey],
+        accounts: &[AccountId],
+        deadline: Instant,
+    ) -> Result<(), WriteError> {
+        let Some(&ScopedKey { tenant, .. }) = keys.first() else { return Ok(()) };
+        let (now, reads_end, mut reads) = (Instant::now(), end_of_reads(deadline), Vec::new());
+        for id in accounts {
+            if self.router.payees.accounts.get(tenant, id.to_u128(), now).is_none() {
+                reads.push(self.find_payee(tenant, *id, reads_end));
+            }
+        }
+        let found = join_all(reads).await;
+        let is_closed = |payee: &Payee| {
+            let currency = payee.account.map_or(Currency::CNY, |it| it.currency);
+            self.refusal(tenant, Time(u64::MAX), payee, currency) == Some(Rejection::AccountClosed)
+        };
+        if !found.iter().flatten().any(is_closed) {
+            return Ok(());
+        }
+        for key in keys {
+            if self.reads.is_known(key, deadline).await? {
+                return Ok(());
+            }
+        }
+        Err(Rejection::AccountClosed.into())
+    }
+
+    /// Like [`Self::refuse_closed`], for the named receivers of the envelope that `pay` pays.
+    pub(crate) async fn refuse_closed_receivers(
+        &self,
+        pay: &Intent,
+        receivers: &[AccountId],
+        deadline: Instant,
+    ) -> Result<(), WriteError> {
+        self.refuse_closed(&scopes(&pay.request, payer(pay)), receivers, deadline).await
     }
 
     /// Reads each unknown receiver and envelope once. That leaves only the claims that look wrong, or pay another tenant.

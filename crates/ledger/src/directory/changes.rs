@@ -78,6 +78,7 @@ impl Ledger {
         }
 
         self.note_issuer(request, name, record)?;
+        self.note_rotation(name, record);
         self.open_census(name, record);
         self.date_change(name, record);
         self.begin_envelope_move(name, record, self.now);

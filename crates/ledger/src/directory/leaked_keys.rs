@@ -57,8 +57,12 @@ impl Ledger {
         if !self.has(Feature::LeakedKeys) {
             return Err(Rejection::InvalidCommand);
         }
-        let (Name::ApiKey(leaked) | Name::RevokedKey(leaked, _), Some(Record::ApiKey(key))) =
-            (name, self.directory.get(name))
+        let (Name::ApiKey(leaked) | Name::RevokedKey(leaked, _)) = name else {
+            return Err(Rejection::RecordNotFound);
+        };
+        let known = self.directory.get(name);
+        let is_stored = matches!(name, Name::ApiKey(_)) && known.is_some();
+        let Some(Record::ApiKey(key)) = known.or_else(|| self.directory.get(&rotated(leaked)))
         else {
             return Err(Rejection::RecordNotFound);
         };
@@ -67,7 +71,7 @@ impl Ledger {
         if !self.directory.has_room(&cut_off) {
             return Err(Rejection::DirectoryFull);
         }
-        if matches!(name, Name::ApiKey(_)) {
+        if is_stored {
             self.write_record(name, &Record::Gone);
         }
         if whose.is_none() {
@@ -105,6 +109,23 @@ impl Ledger {
         Ok(())
     }
 
+    /// Runs before a change is written. Keeps what a revoked key could act for, until its name is used again, because a leak may
+    /// be found after the rotation.
+    pub(super) fn note_rotation(&mut self, name: &Name, record: &Record) {
+        let Name::ApiKey(key_name) = name else { return };
+        let kept = rotated(key_name);
+        if !self.has(Feature::LeakedKeys) || !self.directory.has_room(&kept) {
+            return;
+        }
+        if let (Record::Gone, Some(Record::ApiKey(key))) = (record, self.directory.get(name)) {
+            let (tenant, scopes) = (key.tenant, key.scopes);
+            let reach = ApiKeyRecord { tenant, scopes, mac: [0; 32], expires: None };
+            self.write_record(&kept, &Record::ApiKey(reach));
+        } else if self.directory.get(&kept).is_some() {
+            self.write_record(&kept, &Record::Gone);
+        }
+    }
+
     /// Sends each of a tenant's endpoints, or of every tenant's, an empty message from itself.
     pub(super) fn cut_off_endpoints(&mut self, whose: Option<TenantId>) {
         let endpoints = self.orders.endpoints(None);
@@ -113,6 +134,11 @@ impl Ledger {
             self.send_message(&endpoint, endpoint.id, MessageKind::Sent, &[]);
         }
     }
+}
+
+/// The record of a stored key that was revoked without its credentials.
+fn rotated(name: &str) -> Name {
+    Name::RevokedKey(name.to_owned(), 0)
 }
 
 /// The name of the API key that sent a request.

@@ -249,7 +249,7 @@ impl Name {
                 | (Self::RuleFile(_), Record::RuleFile(_))
                 | (Self::FraudReport(..), Record::FraudReport(_) | Record::Withdrawn(_))
                 | (Self::Asset(..) | Self::KeptMethods(_), Record::Allowed)
-                | (Self::MerchantFee(..), Record::Gone)
+                | (Self::MerchantFee(..) | Self::RevokedKey(..), Record::Gone)
                 | (Self::Biller(..), Record::Number(_) | Record::Gone)
                 | (Self::ClosedThrough(_), Record::Date(_))
                 | (Self::CardGate(_), Record::CardGate(_))

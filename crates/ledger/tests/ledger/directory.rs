@@ -322,6 +322,20 @@ fn a_leaked_key_cuts_off_the_credentials_of_all_that_it_could_act_for() {
 }
 
 #[test]
+fn a_leak_that_is_found_after_the_rotation_cuts_off_the_names_last_tenant() {
+    let (mut cluster, named) = (Cluster::created_at(LEVEL_MAX), || Name::ApiKey("till".to_owned()));
+    for tenant in [7, 8].map(TenantId) {
+        let key = ApiKeyRecord { tenant, scopes: 2, mac: [1; 32], expires: None };
+        cluster.direct(named(), Record::ApiKey(key)).unwrap();
+        cluster.direct(named(), Record::Gone).unwrap();
+    }
+    assert_eq!(cluster.direct(named(), Record::Leaked), Ok(()));
+    cluster.settle();
+    let directory = cluster.groups[0].ledger.directory();
+    assert_eq!([7, 8].map(|it| directory.credential_cut_off(TenantId(it)) > START), [false, true]);
+}
+
+#[test]
 fn a_leaked_admin_key_takes_along_the_keys_that_it_may_have_created() {
     let named = |name: &str| Name::ApiKey(name.to_owned());
     let direct = |cluster: &mut Cluster, caller: &str, name: &str, record| {

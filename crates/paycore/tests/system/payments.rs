@@ -356,5 +356,9 @@ fn payroll(run: &Run) {
     assert_eq!(pay(format!("a,{one},6\nb,{gone},3"), 9), "3: paid, ACCOUNT_CLOSED");
     assert_eq!(pay(format!("c,{two},3\na,{one},6"), 9), "0: paid, paid before");
     assert_eq!(pay(format!("a,{one},1"), 1), "5: KEY_REUSED");
+    let again =
+        format!("payroll {firm} {} --batch 2026-12 --total 1 --currency CNY", file.display());
+    let (_, out, err) = run.cluster.run(&again);
+    assert!(out.contains("may have been paid") && err.contains("payer's statement"), "{out}{err}");
     assert_eq!([firm, one, two].map(|account| run.balance(&account)), [100, 600, 300]);
 }

@@ -10,9 +10,9 @@ use std::io::Write;
 use std::process::Stdio;
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::support::{Cluster, Shared, get, until};
+use crate::support::{Cluster, Shared, get, post, until};
 
 const PASSWORDS: &str = "[passwords]\nsecret = 'secret'\n";
 
@@ -116,6 +116,38 @@ fn the_owners_new_password_ends_the_authorization_of_a_service() {
     let path = format!("/v1/service-authorizations?account={wallet}");
     let listed = get(&cluster.http, &path).unwrap().1;
     assert!(listed.contains(r#""authorized":false"#), "{listed}");
+}
+
+#[test]
+fn a_closed_account_gets_no_alias_and_no_directed_envelope() {
+    let cluster = cluster();
+    let (sender, leaver) = (open(&cluster, "--opening 9"), open(&cluster, ""));
+    let send = format!("envelope send {sender} --total 1.00 --for {leaver}=1.00 --idempotency-key");
+    cluster.json(&format!("{send} before"));
+    cluster.json(&format!("account close {leaver}"));
+    fails(&cluster, &format!("alias put acc_leaver {leaver}"), "ACCOUNT_CLOSED");
+    fails(&cluster, &format!("{send} after"), "ACCOUNT_CLOSED");
+    assert_eq!(cluster.json(&format!("{send} before"))["replayed"], true);
+    assert_eq!(balance(&cluster, &sender), 800);
+}
+
+#[test]
+fn an_authorization_that_a_new_password_has_ended_replays_as_expired() {
+    let cluster = cluster();
+    let (shop, wallet) = (open(&cluster, ""), open(&cluster, "--opening 9 --protected"));
+    with_input(&cluster, "135790", &format!("password set {wallet}"));
+    let payment = json!({"payee": shop, "amount": {"amount": 100, "currency": "CNY"}});
+    let body = json!({"password": "135790", "payments": [payment]}).to_string();
+    let expiry = || {
+        let path = format!("/v1/accounts/{wallet}/authorizations");
+        let (_, text) = post(&cluster.http, &path, "lunch", &body).unwrap();
+        let shown: Value = serde_json::from_str(&text).unwrap();
+        shown["expire_time"].as_str().unwrap_or_else(|| panic!("{text}")).to_owned()
+    };
+    let first = expiry();
+    assert_eq!(expiry(), first);
+    with_input(&cluster, "135790\n246810", &format!("password set {wallet} --change"));
+    assert!(expiry() < first);
 }
 
 /// A closed account, a missing one and one in another currency, each with its rejection.

@@ -3,12 +3,13 @@
 //! A full step takes the worker about 10 ms, and after a restart all shards are behind. So shards
 //! that are behind take turns, and the worker serves payments while a step reads the disk.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use books::{Comparison, Sealer, Source, Step};
 use consensus::{ReadError, Replica};
-use ledger::{Child, ChildScan};
+use ledger::days::Date;
+use ledger::{Child, ChildScan, Feature};
 use products::BusinessDate;
 use wire::proto::cluster::DayHash;
 
@@ -36,6 +37,8 @@ pub(super) struct Sealing {
     /// Its next step may be a full one.
     is_behind: bool,
     days: VecDeque<DayHash>,
+    /// The start of each hash that this replica has computed from its own records alone.
+    own: BTreeMap<Date, u128>,
 }
 
 impl Default for Sealing {
@@ -46,6 +49,7 @@ impl Default for Sealing {
             ticks_since_step: 0,
             is_behind: true,
             days: VecDeque::new(),
+            own: BTreeMap::new(),
         }
     }
 }
@@ -133,13 +137,33 @@ impl<A: AccountActor> GroupRuntime<A> {
             }
             Ok(Step::More) => {}
             Ok(Step::Idle | Step::Propose(_)) => self.shards[shard].sealing.rest_ticks = REST_TICKS,
-            Ok(Step::Compared(comparison)) => self.compared(shard, comparison),
+            Ok(Step::Compared(comparison)) => {
+                self.compared(shard, comparison);
+                if sealer.has_hashed_alone() {
+                    self.tell_peers(shard, comparison);
+                }
+            }
             Err(error) => {
                 tracing::warn!(shard, %error, "the books cannot be hashed");
                 self.shards[shard].sealing.rest_ticks = RETRY_TICKS;
             }
         }
         self.shards[shard].sealing.sealer = Some(sealer);
+    }
+
+    /// The seal is only the leader's word, so the replicas compare their own hashes, once all the group's shards have one.
+    fn tell_peers(&mut self, shard: u16, Comparison { date, own, .. }: Comparison) {
+        let hashes = &mut self.shards[shard].sealing.own;
+        hashes.insert(date, own.0.first_chunk().copied().map_or(0, u128::from_be_bytes));
+        if hashes.len() > DAYS_KEPT {
+            hashes.pop_first();
+        }
+        let add = |sum: u128, it: u16| Some(sum ^ *self.shards[it].sealing.own.get(&date)?);
+        if let Some(hash) = self.group.id().shards().try_fold(0, add)
+            && self.shards.with_ledger(shard, |ledger| ledger.has(Feature::ComparedDays))
+        {
+            self.group.note_day(date, hash);
+        }
     }
 
     fn compared(&mut self, shard: u16, Comparison { date, own, sealed }: Comparison) {

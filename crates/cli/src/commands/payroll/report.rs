@@ -103,6 +103,12 @@ impl Show for Report {
         for RowView { id, account, amount, outcome, .. } in &self.rows {
             text.push_str(&format!("{id}  {account}  {amount}  {outcome}\n"));
         }
+        let reused = self.rows.iter().filter(|row| row.outcome == "KEY_REUSED").count();
+        if reused > 0 {
+            text.push_str(&format!(
+                "the sums leave out the rows with KEY_REUSED ({reused}), which may have been paid to another account or with another amount\n"
+            ));
+        }
         let batch = paint.bold(&self.batch);
         if self.dry_run {
             return format!(
@@ -131,8 +137,10 @@ pub(super) fn verdict(results: &[Result<Posted, Error>]) -> Result<(), Failure> 
     };
     let hint = if is_open(worst) {
         "run the same command again; it pays no row twice"
+    } else if errors().any(|why| matches!(why, Error::KeyInUse { .. })) {
+        "a row with KEY_REUSED was sent with another account or amount, as when its alias has moved or was erased; check the payer's statement before you give it a new id"
     } else {
-        "to pay a rejected row, correct it and give it a new id; KEY_REUSED means that its id was already sent with another account or amount"
+        "to pay a rejected row, correct it and give it a new id"
     };
     let message =
         format!("{} of {} rows are not confirmed as paid", errors().count(), results.len());

@@ -1,12 +1,12 @@
 //! Reads the requests of the `Wallets` service.
 
 use ledger::directory::{Name, Record};
-use ledger::{AccountKind, Amount, Command, Currency, OrderId, Time};
+use ledger::{AccountKind, Amount, Command, Currency, Order, OrderId, Time};
 use products::customer::wallet::{
     AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, STANDING_MS_MAX,
     Scope, Standing, StandingTerms, Verification, WalletAction,
 };
-use products::customer::{Action, Proof};
+use products::customer::{Action, Body, Proof};
 use prost_types::Duration;
 
 use super::{payment, views};
@@ -16,7 +16,7 @@ use crate::convert::passwords::{password, read};
 use crate::convert::requests::whole_ms;
 use crate::convert::{
     Banks, Intent, Password, PasswordOwner, Refusal, TenantContext, ToIntent, customer_of, intent,
-    invalid, key,
+    invalid, key, timestamp,
 };
 use crate::proto::v1::{self, StandingScope, VerificationMethod};
 
@@ -140,6 +140,15 @@ impl NewAuthorization {
             all.map(|&(payee, amount)| Authorized { id, method, payee, amount, expires }).collect();
         let shown = views::authorization(&all, (self.owner.account, self.currency));
         v1::Authorization { replayed: posted.replayed, ..shown }
+    }
+
+    /// Like [`Self::created`], but expired by `now` if the customer's `record` has none of its payments left.
+    #[must_use]
+    pub fn replayed(&self, posted: &v1::Posted, record: &Order, now: Time) -> v1::Authorization {
+        let (id, expires) = created(self.owner, posted, self.ttl_ms);
+        let is_left = Body::of(record).authorized(now).any(|it| it.id == id);
+        let expires = if is_left { expires } else { expires.min(now) };
+        v1::Authorization { expire_time: Some(timestamp(expires)), ..self.created(posted) }
     }
 }
 
