@@ -41,6 +41,7 @@ fn a_restarted_replica_resumes_from_the_logged_progress() {
     pass_days(&mut world, 1);
     let sealed = lead(&mut restarted, &mut world);
     assert_eq!(lead(&mut leader, &mut world), sealed);
+    assert!(leader.has_hashed_alone() && !restarted.has_hashed_alone());
     assert_eq!(lead(&mut Sealer::default(), &mut world), sealed);
     assert_eq!(verify(&export(&world, 0, 0), &[sealed[0].own]).unwrap()[0].journals, 4_004);
 }

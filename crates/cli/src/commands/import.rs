@@ -19,7 +19,7 @@ use spreadsheet::{Options, fold};
 ///
 /// A map says what the file's columns mean. Running the command again pays only what is still unpaid. If the map has an
 /// `identity`, a changed file pays only its new rows. Otherwise a re-saved, sorted or corrected file stops before it pays anything, and
-/// the command names the rows that an earlier import paid.
+/// the command names the rows that an earlier import paid. If every row was corrected, that holds for only 5 days.
 ///
 /// A file can have up to 2 GiB and 20,000,000 rows, and a row up to 64 KiB. The map's keys are described in docs/import.md.
 #[derive(Debug, clap::Args)]
