@@ -23,8 +23,12 @@ import numpy  # type: ignore[import-not-found, unused-ignore]
 # `payments_before` is left out. It grows with the length of the export, so a model would learn the date from it.
 FEATURES = [
     "amount_minor", "usual_minor", "percent_of_usual", "recent_percent_of_usual", "payments_day", "spent_day_minor",
-    "payee_reporters", "payee_first_fraud_hours", "payee_last_fraud_hours", "payee_least_fraud_minor",
+    "payee_reporters", "payee_first_fraud_hours", "payee_last_fraud_hours", "payee_least_fraud_minor", "payee_sole_reporters",
 ]
+# Whether a greater value may only raise the risk (1) or only lower it (-1). A few frauds would otherwise teach the trees accidents.
+DIRECTIONS = {
+    "amount_minor": 1, "percent_of_usual": 1, "recent_percent_of_usual": 1, "payee_reporters": 1, "payee_sole_reporters": 1, "payee_last_fraud_hours": -1,
+}
 # Frauds are rare, so a leaf of a few would get huge log-odds without the last two.
 PARAMETERS = {"objective": "binary", "num_leaves": 8, "learning_rate": 0.2, "max_delta_step": 2, "lambda_l2": 1}
 REPRODUCIBLE = {"deterministic": True, "force_row_wise": True, "num_threads": 1, "verbose": -1}
@@ -95,7 +99,8 @@ def main() -> None:
     if min(frauds, len(table) - frauds) < EXAMPLES_MIN:
         sys.exit(f"{options.features} has {counts}; training needs {EXAMPLES_MIN} of each")
 
-    model = lightgbm.train(PARAMETERS | REPRODUCIBLE, lightgbm.Dataset(table[:, 1:], table[:, 0]), options.trees)
+    monotone = {"monotone_constraints": [DIRECTIONS.get(name, 0) for name in FEATURES]}
+    model = lightgbm.train(PARAMETERS | monotone | REPRODUCIBLE, lightgbm.Dataset(table[:, 1:], table[:, 0]), options.trees)
     trees = [list(leaves(tree["tree_structure"], {})) for tree in model.dump_model()["tree_info"]]
     print(f"# {len(trees)} trees, trained on {counts}. Append them to `paycore risk rules` before you publish.", *rule_file(trees, options), sep="\n")
 

@@ -26,6 +26,7 @@ const WHOLE: Record<string, [english: string, chinese: string]> = {
   'envelope.opened': ['Red envelope claimed', '领取红包'], 'offer.paid': ['Offer received', '收到待收转账'],
   'customer.password_changed': ['Payment password set', '支付密码已设置'], 'customer.password_locked': ['Payment password locked', '支付密码已锁定'],
   'device_key.created': ['Device key enrolled', '设备密钥已登记'], 'device_key.revoked': ['Device key removed', '设备密钥已移除'],
+  'fraud_report.requested': ['Fraud report requested', '用户提交诈骗举报'],
   'credit_purchase.done': ['Purchase on credit', '信用消费'], 'credit_draw.done': ['Loan paid out', '借款已发放'], 'card.owes': ['Card bill due', '信用卡账单待还'],
 };
 

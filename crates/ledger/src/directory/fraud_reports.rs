@@ -12,7 +12,7 @@ use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::risk::{FraudReport, Reporter};
 
-/// The places of one list: about 2 MB on each shard.
+/// The places of one list: about 2.5 MB on each shard.
 pub const REPORTS_MAX: usize = 5_000;
 
 /// The places of all lists together. Beyond that a list gets only its first ones, so that no tenant is left without.
@@ -34,6 +34,8 @@ pub struct FraudReports {
     places: Vec<Option<FraudReport>>,
     /// Each report's payee, payer and place.
     by_payee: BTreeSet<(AccountId, AccountId, u16)>,
+    /// The same with the payer first.
+    by_payer: BTreeSet<(AccountId, AccountId, u16)>,
 }
 
 impl FraudReports {
@@ -46,8 +48,22 @@ impl FraudReports {
 
     /// The live reports against a payee. Those of one payer come together.
     pub fn against(&self, payee: AccountId, now: Time) -> impl Iterator<Item = &FraudReport> {
-        let first = (payee, AccountId::from_u128(0), 0);
-        let places = self.by_payee.range(first..).take_while(move |(it, ..)| *it == payee);
+        self.listed_under(&self.by_payee, payee, now)
+    }
+
+    /// The live reports of a payer's payments. Those against one payee come together.
+    pub fn paid_by(&self, payer: AccountId, now: Time) -> impl Iterator<Item = &FraudReport> {
+        self.listed_under(&self.by_payer, payer, now)
+    }
+
+    fn listed_under<'a>(
+        &'a self,
+        index: &'a BTreeSet<(AccountId, AccountId, u16)>,
+        account: AccountId,
+        now: Time,
+    ) -> impl Iterator<Item = &'a FraudReport> {
+        let first = (account, AccountId::from_u128(0), 0);
+        let places = index.range(first..).take_while(move |(it, ..)| *it == account);
         places
             .filter_map(|(.., place)| self.places.get(usize::from(*place))?.as_ref())
             .filter(move |report| report.is_live(now))
@@ -72,8 +88,10 @@ impl FraudReports {
         let Some(stored) = self.places.get_mut(usize::from(place)) else { return };
         if let Some(old) = std::mem::replace(stored, report) {
             self.by_payee.remove(&(old.payee, old.payer, place));
+            self.by_payer.remove(&(old.payer, old.payee, place));
         }
         self.by_payee.extend(report.map(|new| (new.payee, new.payer, place)));
+        self.by_payer.extend(report.map(|new| (new.payer, new.payee, place)));
     }
 
     pub(super) const fn place_count(&self) -> usize {
@@ -142,8 +160,7 @@ impl Ledger {
         let place = match by {
             Reporter::Tenant => list(by).place_for(&new),
             Reporter::Customer => {
-                let waiting =
-                    list(by).live(self.now).filter(|(_, old)| old.payer == new.payer).count();
+                let waiting = list(by).paid_by(new.payer, self.now).count();
                 list(by).free_place(self.now).filter(|_| waiting < WAITING_MAX)
             }
         };
@@ -153,6 +170,8 @@ impl Ledger {
             self.remove_fraud_reports(tenant, Reporter::Customer, |old| {
                 old.is_of_same_payment(&new)
             });
+        } else {
+            self.report_fraud_request(tenant, &new);
         }
         Ok(())
     }

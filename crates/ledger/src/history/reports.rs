@@ -15,6 +15,7 @@ use crate::protocol::batch::{Command, Request};
 use crate::protocol::message::Message;
 use crate::protocol::outcome::Posted;
 use crate::protocol::rejection::Rejection;
+use crate::protocol::risk::FraudReport;
 
 impl Command {
     /// Whether the products may report an event when this command succeeds.
@@ -91,6 +92,15 @@ impl Ledger {
         {
             self.report_here(order, report);
         }
+    }
+
+    /// Runs in the meta group, and sends the event of a customer's request to the payer's shard.
+    #[cold]
+    pub(crate) fn report_fraud_request(&mut self, tenant: TenantId, request: &FraudReport) {
+        let Some(Report { to, what, .. }) = self.products.fraud_requested(request) else { return };
+        let (order, currency) = (OrderId::from_u128(to.to_u128()), request.currency);
+        let notice = Notice { order, tenant, currency, to, what: what.into() };
+        self.channels.send(self.shard_of(&to), Message::Notice(notice));
     }
 
     /// Records the event for a change to `minor` units of a hold. A zero amount has no event.

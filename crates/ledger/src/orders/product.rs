@@ -30,6 +30,7 @@ use crate::protocol::batch::{Command, KeyReceipt};
 use crate::protocol::child::{Family, Parent};
 use crate::protocol::outcome::Posted;
 use crate::protocol::rejection::Rejection;
+use crate::protocol::risk::FraudReport;
 use crate::query::lists::Listing;
 
 /// The rules for one kind of order.
@@ -267,6 +268,11 @@ pub trait EventRules {
 
     /// The event of a payout that its receiver could not take.
     fn not_received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
+    /// The event of a customer's request to report a payment as fraud.
+    fn fraud_requested(&self, _request: &FraudReport) -> Option<Report> {
         None
     }
 

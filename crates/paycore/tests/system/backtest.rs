@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::support::{BINARY, Cluster, post};
 
 /// Each feature that an export has, and the step at which a rule's points grow with it.
-const STEPS: [(&str, u64); 14] = [
+const STEPS: [(&str, u64); 15] = [
     ("amount_minor", 300),
     ("amount_cny_minor", 700),
     ("hour", 2),
@@ -32,6 +32,7 @@ const STEPS: [(&str, u64); 14] = [
     ("recent_percent_of_usual", 11),
     ("payee_reporters", 1),
     ("payee_least_fraud_minor", 400),
+    ("payee_sole_reporters", 1),
 ];
 
 /// Rules whose points change with every feature. They flag each payment, so that the cluster shows its points.

@@ -103,6 +103,8 @@ report $session = $me/sessions {}
 report as $session !TRANSFER_NOT_FOUND $me/fraud-reports:request {"transfer": "$fraud"}
 report $friend/fraud-reports:request {"transfer": "$fraud"}
 report fraud-reports?state=requested -> $shop
+report $friend/events ~> paycore.fraud_report.requested.v1
+report events?without_postings=true ~> paycore.fraud_report.requested.v1
 report $me/authorizations {"password": "834159", "payments": [{"payee": "$shop", "amount": ¥1}]}
 report as $session $me:pay {"payee": "$shop", "amount": ¥1}
 report fraud-reports {"transfer": "$fraud"}

@@ -1,5 +1,6 @@
 //! The registry of products, and the events that belong to no step.
 
+use ledger::directory::FraudReport;
 use ledger::{
     AccountId, AccountKind, Amount, Command, EventRules, Guard, Hold, HoldChange, Input, Key,
     Order, OrderId, OrderKind, Payout, Posted, Posting, Present, Product, Products, Rejection,
@@ -118,6 +119,11 @@ impl EventRules for Business {
         // Unclaimed funds are retried daily, and the receiver is notified only the first time.
         let is_again = order.kind() == Some(AccountKind::Unclaimed);
         if is_again { None } else { EventKind::UnclaimedKept { amount }.to(receiver) }
+    }
+
+    fn fraud_requested(&self, request: &FraudReport) -> Option<Report> {
+        let FraudReport { transfer, payer, payee, amount, .. } = *request;
+        EventKind::FraudReportRequested { transfer, payee, amount }.to(payer)
     }
 
     fn held(&self, hold: &Hold, change: HoldChange, amount: Amount) -> Option<Report> {

@@ -245,6 +245,12 @@ pub enum EventKind {
         reason: Reason,
         amount: Amount,
     },
+    /// The payer has asked the tenant to report a payment as fraud.
+    FraudReportRequested {
+        transfer: TransferId,
+        payee: AccountId,
+        amount: Amount,
+    },
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

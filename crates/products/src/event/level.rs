@@ -94,7 +94,7 @@ impl Leveled for EventKind {
             Self::Household(_) => Feature::HouseholdBills.level(),
             Self::Score(_) => Feature::PayScore.level(),
             Self::Wallet(event) => event.level(),
-            Self::Screened { .. } => Feature::RiskRules.level(),
+            Self::Screened { .. } | Self::FraudReportRequested { .. } => Feature::RiskRules.level(),
             Self::LimitSet { .. } => Feature::Overdrafts.level(),
             Self::Transaction { .. } => Feature::Transactions.level(),
             #[cfg(next_level)]

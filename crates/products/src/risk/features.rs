@@ -61,6 +61,7 @@ words! {
         FirstFraudHours "payee_first_fraud_hours",
         LastFraudHours "payee_last_fraud_hours",
         LeastFraud "payee_least_fraud_minor",
+        SoleReporters "payee_sole_reporters",
     }
 }
 
@@ -114,7 +115,8 @@ impl Feature {
             Self::PayeeReporters
             | Self::FirstFraudHours
             | Self::LastFraudHours
-            | Self::LeastFraud => Reason::ReportedPayee,
+            | Self::LeastFraud
+            | Self::SoleReporters => Reason::ReportedPayee,
             Self::DeviceHours => Reason::NewDevice,
             Self::Amount | Self::AmountCny | Self::PercentOfUsual | Self::RecentPercent => {
                 Reason::UnusualAmount
@@ -159,6 +161,8 @@ impl Kind {
 pub struct PayeeReports {
     /// Each payer counts once, so that one person's grudge weighs little.
     pub payers: u64,
+    /// Those of them who have reported no other payee. A stolen wallet pays many honest ones.
+    pub sole_payers: u64,
     /// The earliest and the latest of the reported payments.
     pub paid: Option<(Time, Time)>,
     pub least_minor: u64,
@@ -171,8 +175,10 @@ impl PayeeReports {
         for report in reports.against(payee, now) {
             let (at, minor) = (report.paid_at, report.amount.minor());
             let is_new = payer.replace(report.payer) != Some(report.payer);
+            let is_sole = is_new && reports.paid_by(report.payer, now).all(|it| it.payee == payee);
             sum = Self {
                 payers: sum.payers.saturating_add(is_new.into()),
+                sole_payers: sum.sole_payers.saturating_add(is_sole.into()),
                 paid: Some(
                     sum.paid.map_or((at, at), |(first, last)| (first.min(at), last.max(at))),
                 ),
@@ -253,6 +259,7 @@ impl Features {
             hours(payee.paid.map(|(first, _)| first)),
             hours(payee.paid.map(|(_, last)| last)),
             payee.least_minor,
+            payee.sole_payers,
         ])
     }
 }

@@ -6,7 +6,7 @@
     reason = "a test that panics has failed"
 )]
 
-use ledger::directory::{FraudReport, FraudReports, REPORTS_MAX};
+use ledger::directory::{FraudReport, FraudReports, REPORT_MS, REPORTS_MAX};
 use ledger::{AMOUNT_MAX, AccountId, Currency, Time, TransferId};
 use products::risk::{
     DEFAULT_RULES, Feature, Features, Kind, Method, PayeeReports, Payment, Profile, Reason, Rules,
@@ -52,14 +52,19 @@ fn each_feature_has_its_own_value() {
         method: Method::Standing,
         wallet_opened: Some(ago(50)),
         device_enrolled: Some(ago(40)),
-        payee: PayeeReports { payers: 6, paid: Some((ago(21), ago(20))), least_minor: 19 },
+        payee: PayeeReports {
+            payers: 6,
+            sole_payers: 4,
+            paid: Some((ago(21), ago(20))),
+            least_minor: 19,
+        },
         ..payment(900, now)
     };
     let conditions = "amount_minor = 900, amount_cny_minor = 901, currency = CNY, kind = purchase, source = card, method = standing, \
         hour = 13, payments_hour = 2, payments_day = 3, spent_hour_minor = 1200, spent_day_minor = 1400, minutes_since_payment = 7, \
         payments_before = 3, usual_minor = 200, percent_of_usual = 450, recent_percent_of_usual = 100, wallet_hours = 50, \
         password_hours = 1_000_000, device_hours = 40, card_hours = 1_000_000, payee_reporters = 6, payee_first_fraud_hours = 21, \
-        payee_last_fraud_hours = 20, payee_least_fraud_minor = 19";
+        payee_last_fraud_hours = 20, payee_least_fraud_minor = 19, payee_sole_reporters = 4";
     let (features, manual) =
         (Features::of(&payment, &profile), include_str!("../../../../docs/products/risk.md"));
     assert_eq!(conditions.split(", ").count(), Feature::ALL.len());
@@ -185,6 +190,32 @@ fn a_full_list_keeps_its_reports() {
     assert_eq!(reports.live(start()).count(), REPORTS_MAX);
     let payers = |number| PayeeReports::of(&reports, payee(number), start()).payers;
     assert_eq!([0, REPORTS_MAX as u64].map(payers), [1, 0]);
+}
+
+#[test]
+fn a_payer_is_a_sole_reporter_while_no_other_payee_is_reported() {
+    let (mut reports, account) = (FraudReports::default(), AccountId::from_u128);
+    let (robbed, cheated, shop, other) = (1, 2, 3, 4);
+    let payments = [(robbed, other), (robbed, shop), (cheated, shop), (cheated, shop)];
+    for ((payer, payee), index) in payments.into_iter().zip(0..) {
+        let at = start().plus_ms(index);
+        reports.add(FraudReport {
+            transfer: TransferId { shard: 0, index, position: 0 },
+            payer: account(payer),
+            payee: account(payee),
+            amount: minor(1),
+            currency: Currency::CNY,
+            paid_at: at,
+            reported_at: at,
+        });
+    }
+    let counts = |payee, now| {
+        let PayeeReports { payers, sole_payers, .. } =
+            PayeeReports::of(&reports, account(payee), now);
+        (payers, sole_payers)
+    };
+    assert_eq!([counts(shop, start()), counts(other, start())], [(2, 1), (1, 0)]);
+    assert_eq!(counts(shop, start().plus_ms(REPORT_MS)), (2, 2), "the first report has expired");
 }
 
 #[test]

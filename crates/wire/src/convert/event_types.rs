@@ -38,6 +38,7 @@ const TYPES: &[(&str, &str)] = &[
     ("customer", "changed password_changed password_locked"),
     ("device_key", "created revoked"),
     ("envelope", "created paid opened emptied expired closed"),
+    ("fraud_report", "requested"),
     ("hold", "placed posted released expired extended"),
     ("transaction", "held posted voided expired"),
     ("household_bill", "issued due_soon overdue autopay_missed paid closed"),

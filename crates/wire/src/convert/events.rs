@@ -196,6 +196,12 @@ fn with_details(
                 ..shown
             }
         }
+        EventKind::FraudReportRequested { transfer, payee, amount } => v1::Event {
+            subject: transfer_name(transfer),
+            amount: money(amount.minor()),
+            counter_account: account_name(payee),
+            ..shown
+        },
         EventKind::LimitSet { limit } => {
             v1::Event { subject: account_name(account), amount: money(limit), ..shown }
         }
@@ -260,6 +266,7 @@ pub(super) fn word(event_kind: &EventKind) -> Cow<'static, str> {
         | EventKind::Screened { verdict: Verdict::Hold, .. } => "risk.held",
         EventKind::Screened { verdict: Verdict::Deny, .. } => "risk.denied",
         EventKind::Screened { verdict: Verdict::Allow | Verdict::Flag, .. } => "risk.flagged",
+        EventKind::FraudReportRequested { .. } => "fraud_report.requested",
         EventKind::EnvelopePaid { .. } => "envelope.paid",
         EventKind::EnvelopeOpened { .. } => "envelope.opened",
         EventKind::CardBound { .. } => "card.bound",

@@ -355,3 +355,19 @@ fn an_upgraded_tenant_starts_with_flags() {
     scene.change(Name::RulesEnforced(tenant), Record::Switch(true)).unwrap();
     assert_eq!(scene.authorize_and_send(payee, 1), CHALLENGED);
 }
+
+#[test]
+fn a_customers_request_for_a_report_is_one_event() {
+    let mut scene = screened(Layout::CrossShard, DENY_ALL);
+    let (payer, payee) = (scene.payer.account, scene.payee.account);
+    let (customer, tenant) = (Reporter::Customer, Reporter::Tenant);
+    for (by, index) in [(customer, 1), (customer, 1), (tenant, 1), (tenant, 2), (customer, 2)] {
+        scene.report(by, payer, index).unwrap();
+    }
+    let events = scene.groups[0].events(payer, EventPlace::default());
+    let kinds = events.iter().filter_map(|(_, event)| EventKind::read(&event.what));
+    let requests: Vec<_> =
+        kinds.filter(|it| matches!(it, EventKind::FraudReportRequested { .. })).collect();
+    let (transfer, amount) = (TransferId { shard: 0, index: 1, position: 0 }, minor(UNITS));
+    assert_eq!(requests, [EventKind::FraudReportRequested { transfer, payee, amount }]);
+}
