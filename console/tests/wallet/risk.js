@@ -144,3 +144,22 @@ test('Wallet risk: an accepted offer can be reported', async () => {
   });
   assert.equal((await api(`fraud-reports?payer_account=${me}`)).data[0].payee_account, other);
 });
+
+test('Wallet risk: the sender of an envelope reports one of its receivers', async () => {
+  const [me, friend, cheat] = [await customer('Lin'), await merchant('Friend'), await merchant('Stranger')];
+  await onPhone(await signedIn(me), {}, async (phone) => {
+    const key = 'envelope-to-report';
+    await api(`${me}/authorizations`, { password: PASSWORD, payments: [{ kind: 'envelope', order_key: key, amount: fen(800) }] });
+    const { resource: envelope } = await api('envelopes', { sender_account: me, amount: fen(800), share_count: 2, split: 'even' }, key);
+    for (const receiver_account of [friend, cheat]) await api(`${envelope}:claim`, { receiver_account });
+    await phone.goTo(envelope.replace('envelopes', '/envelope'));
+    await phone.tap('See everyone’s shares', 'Report a receiver');
+    await phone.page.getByRole('radio', { name: 'Stranger' }).check();
+    await phone.tap('Report as fraud');
+    await phone.audit('risk-envelope');
+    await phone.tap('Send the report');
+    await phone.sees('Your report is waiting for review');
+  });
+  const { data } = await api(`fraud-reports?payer_account=${me}`);
+  assert.deepEqual(data.map(({ payee_account, amount }) => [payee_account, amount.amount]), [[cheat, 400]]);
+});

@@ -1,5 +1,8 @@
 <script lang="ts" generics="T extends string | number">
-  interface Props { title: string; choices: { value: T; title: string; note?: string }[]; value: T }
+  import Name from './Name.svelte';
+
+  /** The name of a choice's `payee` takes its title's place. */
+  interface Props { title: string; choices: { value: T; title: string; payee?: string; note?: string }[]; value: T }
   let { title, choices, value = $bindable() }: Props = $props();
   const name = $props.id();
 </script>
@@ -9,7 +12,7 @@
   <div class="list">
     {#each choices as choice (choice.value)}
       <label class="row">
-        <span class="grow">{choice.title}{#if choice.note}<small>{choice.note}</small>{/if}</span>
+        <span class="grow">{#if choice.payee}<Name of={choice.payee} otherwise={choice.title} />{:else}{choice.title}{/if}{#if choice.note}<small>{choice.note}</small>{/if}</span>
         <input type="radio" {name} checked={choice.value === value} onchange={() => (value = choice.value)} />
       </label>
     {/each}

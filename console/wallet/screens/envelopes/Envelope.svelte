@@ -18,6 +18,7 @@
   import Share from '../../ui/Share.svelte';
   import Status from '../../ui/Status.svelte';
   import { failedFunding } from './funding';
+  import ReportReceiver from './ReportReceiver.svelte';
   import { EnvelopeView, UNPAID_POLL_MS } from './view.svelte';
 
   let { id }: { id: string } = $props();
@@ -110,6 +111,8 @@
           {:else if shares.length > rows}
             <button onclick={() => (rows += ROWS)}>{t('Show more', '显示更多')}</button>
           {/if}
+          {const others = $derived(shares.slice(0, rows).filter((share) => share !== mine).map(({ account }) => account))}
+          {#if isSender && others.length}<ReportReceiver envelope="envelopes/{id}" receivers={others} />{/if}
         {/if}
         {#if isSender && state === 'open'}
           <div class="card stack"><Share address={addressOf(`/envelope/${id}`)} title={t('QR code of the envelope', '红包二维码')} /></div>

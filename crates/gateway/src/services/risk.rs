@@ -63,11 +63,12 @@ impl Api {
             }
             is_payer = true;
             let ((paid, currency), transfer) = (leg.money(), new.transfer);
-            let payees = match OrderId::credited_by(leg.payee) {
+            let order = OrderId::credited_by(leg.payee);
+            let payees = match order {
                 Some(order) => self.reads.payees_of(tenant, order, deadline).await?,
                 None => vec![(leg.payee, paid)],
             };
-            let is_shared = payees.len() > 1;
+            let is_shared = order.and_then(OrderId::kind) == Some(AccountKind::Envelope);
             for (payee, share) in payees {
                 let amount = if is_shared { share } else { paid };
                 let report = FraudReport {
@@ -96,7 +97,7 @@ impl Api {
             [] if !is_payer => Err(status::rejection(&Rejection::TransferNotFound, false)),
             [] if new.payee.is_some() => Err(wrong("has not paid that payee_account")),
             [] => Err(wrong(
-                "has paid no named account; report a transfer, a purchase, an offer or an envelope for named receivers",
+                "has paid no account; report a transfer, a purchase, an offer, or an envelope that is claimed or names its receivers",
             )),
             _ => Err(wrong("has several payments; name one with payer_account and payee_account")),
         }

@@ -23,7 +23,7 @@ use crate::reads::{ReadOptions, Reads};
 const READS_MAX: usize = 64;
 
 impl Reads {
-    /// The named accounts that get the money of one of a tenant's orders, each with its amount.
+    /// The accounts that get the money of one of a tenant's orders, each with its amount. An envelope that names none has its claims.
     pub(crate) async fn payees_of(
         &self,
         tenant: TenantId,
@@ -45,10 +45,13 @@ fn payees(order: &Order) -> Vec<(AccountId, Amount)> {
         vec![(terms.receiver, terms.amount)]
     } else if let Some(body) = service_order::Body::read(order) {
         vec![(body.terms.merchant, body.terms.risk_fund)]
-    } else if is(AccountKind::Envelope)
-        && let Division::Directed(named) = envelope::Body::of(order).envelope.division()
-    {
-        named.iter().map(|it| (it.receiver, it.amount)).collect()
+    } else if is(AccountKind::Envelope) {
+        let envelope = envelope::Body::of(order).envelope;
+        if let Division::Directed(named) = envelope.division() {
+            named.iter().map(|it| (it.receiver, it.amount)).collect()
+        } else {
+            envelope.opened().map(|it| (it.receiver, it.amount)).collect()
+        }
     } else {
         Vec::new()
     }

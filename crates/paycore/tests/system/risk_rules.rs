@@ -185,6 +185,25 @@ fn a_reported_purchase_on_credit_protects_the_customers_of_the_merchants_service
     script.run(&story, "last").unwrap();
 }
 
+const ENVELOPE: &str = r#"
+do $envelope = envelopes {"sender_account": "$friend", "amount": ¥6, "share_count": 3, "split": "even"}
+do $envelope:claim {"receiver_account": "$shop"}
+do $friend/postings?kind=envelope -> $envelope"#;
+
+#[test]
+fn the_receiver_of_a_claimed_share_can_be_reported() {
+    let cluster = cluster(1);
+    let mut script = script(&cluster);
+    script.run(ENVELOPE, "do").unwrap();
+    let postings = request(&script, "$friend/postings?kind=envelope").send(&script.http).unwrap();
+    script.set("$paid", postings["data"][0]["transfer"].as_str().unwrap());
+    let stranger = r#"fraud-reports {"transfer": "$paid", "payee_account": "$me"}"#;
+    let refused = request(&script, stranger).send(&script.http).unwrap_err();
+    assert!(refused.to_string().contains("has not paid that payee_account"), "{refused}");
+    script.step(r#"fraud-reports {"transfer": "$paid"}"#).unwrap();
+    script.step("fraud-reports?payee_account=$shop /data/0/amount/amount 200").unwrap();
+}
+
 #[test]
 fn a_new_device_is_challenged_only_for_a_large_and_unusual_amount() {
     let cluster = cluster(1);
