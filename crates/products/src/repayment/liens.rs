@@ -5,7 +5,7 @@
 //! When the operator names the wallet, either of them pays the case. Whatever is left goes back.
 
 use ledger::directory::GateState;
-use ledger::{Amount, Draw, Movement, Order, OrderId, Present, Step, Time};
+use ledger::{Amount, Draw, Effect, Movement, Order, OrderId, Present, Step, Time};
 
 use super::order::Body;
 use super::recovery::drawable;
@@ -75,8 +75,11 @@ pub(super) fn keep_refunds(order: &Order, body: &Body, present: Present<'_>) -> 
         let draw = top_up(order, &body, owed, present);
         return Some(body.step(until).post(Movement::default().after_drawing(draw)));
     }
-    // The next step of this entry pays the claim from the wallet.
+    if !(was_keeping || has_new_claim) {
+        return None;
+    }
+    // The message has the claim paid in this entry, before any request can spend that money.
     body.recovery.keeps_refunds = false;
-    (was_keeping || has_new_claim)
-        .then(|| body.step(present.now).post(unnoted::release(order, &body)))
+    let step = body.step(present.now.plus_ms(1)).post(unnoted::release(order, &body));
+    Some(step.with(Effect::Send(order.id, Vec::new())))
 }

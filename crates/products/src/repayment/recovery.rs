@@ -274,7 +274,7 @@ pub(super) fn receive(
     let Trigger::Received { from, message } = trigger else {
         return Err(Rejection::InvalidCommand);
     };
-    // Its call was replayed.
+    // Its call was replayed, or it wakes itself.
     if message.is_empty() {
         return Ok(wake(order, &body, present.now));
     }
@@ -297,8 +297,9 @@ pub(super) fn receive(
 /// The step of an order whose wait may be over.
 pub(super) fn wake(order: &Order, body: &Body, now: Time) -> Step {
     let is_in_flight = body.course.is_some_and(|course| course.state() == State::Paying);
+    let has_claim = !body.recovery.claims.is_empty() && body.refunds.unhandled() > 0;
     let has_lien = body.recovery.is_doubt || body.recovery.keeps_refunds;
-    let is_waiting = has_lien || (body.awaited().is_some() && !is_in_flight);
+    let is_waiting = has_lien || ((has_claim || body.awaited().is_some()) && !is_in_flight);
     if is_waiting { Step::wait(now) } else { Step::unchanged(order) }
 }
 

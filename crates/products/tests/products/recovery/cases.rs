@@ -393,8 +393,8 @@ fn a_backup_from_before_the_raise_reads_the_notes_of_later_payments() {
 #[test]
 fn a_bank_that_was_dropped_stops_only_its_own_cards() {
     let mut town = Town::new(LEVEL_MAX);
-    for call in [Call::Autopay, Call::Plan] {
-        town.call(call, LOST).unwrap().unwrap();
+    for (call, number) in [(Call::Autopay, 3), (Call::Plan, 4)] {
+        town.call(call, number).unwrap().unwrap();
     }
     // The planned card is at the second bank, and those of both autopays are at the first.
     town.live = town.live.restored_without(BANKS[1]);

@@ -338,7 +338,6 @@ impl Town {
             reference: reference.to_string(),
             account: convert::account_name(account),
             is_collected: true,
-            ..Default::default()
         };
         let known = KnownBank { number: self.banks.rows[row].call.bank, window_ms: 1 };
         let banks = [("bank".to_owned(), known)].into_iter().collect();
