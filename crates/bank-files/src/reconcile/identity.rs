@@ -4,7 +4,7 @@
 //! other entry of that day counts as new. Looks only choose among entries of one amount. An entry that may still be a known
 //! movement gets that as its rival, and waits for a person. So does one that `repeats` finds under another day.
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::ops::Range;
 
 use super::batches;
@@ -66,6 +66,8 @@ pub(super) fn identify<'a>(
     let mut pairing = Pairing::new(known, &mut chain, &stretch, &lines);
     pairing.regroup(known, stretch.format);
     let (mut fates, counted) = pairing.fates();
+    let stretch =
+        Stretch { agrees_with: agreeing(known, &stretch, &lines, &fates), ..stretch.clone() };
     if fates.iter().any(|it| matches!(it, Fate::New { .. })) {
         find_repeats(known, &mut chain, &stretch, &lines, &mut fates, &counted);
     }
@@ -109,6 +111,25 @@ pub(super) fn identify<'a>(
         let description = Description { file, format: statement.format, entry };
         batches::describe(known, &id, description, descriptions);
     }
+}
+
+/// The known statements that have some of the entries, provided that the bank's references of all those are the same.
+fn agreeing(known: &Known, own: &Stretch, lines: &[Line<'_>], fates: &[Fate]) -> Vec<Mark> {
+    let mut all = BTreeSet::new();
+    for (at, (line, fate)) in lines.iter().zip(fates).enumerate() {
+        if let Fate::Same(id) = fate
+            && let Some(old) = known.movements.get(id)
+            && let Origin::Statement { stretch, step, .. } = old.origin
+            && stretch != own.id
+        {
+            if !line.looks.share_bank_reference(&old.looks) {
+                return Vec::new();
+            }
+            // At the same position, they may be serial numbers that begin anew in each file.
+            all.extend((step != at).then_some(stretch));
+        }
+    }
+    all.into_iter().collect()
 }
 
 /// Gives a rival to each new entry that may repeat a payment of another day.
@@ -190,7 +211,7 @@ fn read(statement: &Statement) -> Option<(Stretch, Vec<Line<'_>>)> {
     let prints: Vec<_> = lines.iter().map(|it| it.looks.print).collect();
     let content = serde_json::to_string(&(format, number, days, opening, &steps, prints)).ok()?;
     let id = Mark::of_digest(&digest(&content));
-    Some((Stretch { id, format, number, days, opening, steps }, lines))
+    Some((Stretch { id, format, number, days, opening, steps, agrees_with: Vec::new() }, lines))
 }
 
 #[derive(Clone)]

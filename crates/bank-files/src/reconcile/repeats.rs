@@ -1,6 +1,6 @@
 //! Finds the known payments that an entry may repeat under another day, as when a bank books Saturday's wires again on Monday.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use super::chain::Chain;
 use crate::day::Days;
@@ -18,6 +18,27 @@ enum Key {
     Amount(i128),
     /// A batch of this sign whose payments are not listed.
     Sum(i128),
+}
+
+/// A format, and whether the statement is numbered or a download.
+type Source = (Format, bool);
+
+fn source(stretch: &Stretch) -> Source {
+    (stretch.format, stretch.number.is_some())
+}
+
+/// The pairs of sources that have been seen to give one entry the same reference of the bank's.
+fn agreeing_sources(known: &Known, new: &Stretch) -> BTreeSet<[Source; 2]> {
+    let mut all = BTreeSet::new();
+    for one in known.stretches.values().chain([new]) {
+        for other in one.agrees_with.iter().filter_map(|it| known.stretches.get(it)) {
+            let (a, b) = (source(one), source(other));
+            all.extend([[a, b], [b, a], [a, a], [b, b]]);
+        }
+    }
+    // Two statements of one number may be an original and its correction.
+    all.retain(|[a, b]| a != b || !a.1);
+    all
 }
 
 /// What a statement lists that is known.
@@ -40,7 +61,7 @@ impl<'a> Repeats<'a> {
         found: &Found,
         has_references: bool,
     ) -> Self {
-        let mut all = HashMap::<_, Vec<_>>::new();
+        let (mut all, agreeing) = (HashMap::<_, Vec<_>>::new(), agreeing_sources(known, new));
         for it in known.movements.values().filter(|it| !known.is_repeat(&it.id)) {
             let Origin::Statement { stretch, .. } = it.origin else { continue };
             let (old, first) = (known.stretches.get(&stretch), chain.first_repeat(it));
@@ -51,7 +72,12 @@ impl<'a> Repeats<'a> {
             // Downloads and other formats may have other references.
             let is_apart =
                 new.format == Format::TradeBill || old.is_some_and(|it| it.is_numbered_apart(new));
-            let is_comparable = is_apart && has_references && it.looks.bank_reference.is_some();
+            let agrees = old.is_some_and(|old| {
+                agreeing.contains(&[source(old), source(new)])
+                    && (new.agrees_with.contains(&old.id) || !chain.is_adrift(old))
+            });
+            let is_comparable =
+                (is_apart || agrees) && has_references && it.looks.bank_reference.is_some();
             let (is_near, is_found) =
                 (it.days.meet(new.days.widened(DAYS_APART_MAX)), found.movements.contains(&it.id));
             let parts = Vec::from_iter(known.parts_of(&it.id).map(|it| (it.amount, &it.looks)));
@@ -63,7 +89,7 @@ impl<'a> Repeats<'a> {
                 let own = looks.bank_reference.or(it.looks.bank_reference).filter(is_open);
                 let vague = [
                     looks.text.filter(|_| !is_comparable).map(|it| Key::Words(amount, it)),
-                    (!is_apart).then_some(Key::Amount(amount)),
+                    (!is_apart && !is_comparable).then_some(Key::Amount(amount)),
                     (!is_apart && is_sum).then_some(Key::Sum(amount.signum())),
                 ];
                 let near = vague.into_iter().flatten().filter(|_| !is_found);

@@ -78,7 +78,15 @@ impl Earlier {
                 places.entry(it.movement.as_str()).or_insert((id, at.min(steps.len() - 1)));
             }
             let (days, opening) = (span.date.into(), Some(span.opening));
-            stretches.push(Stretch { id, format, number, days, opening, steps });
+            stretches.push(Stretch {
+                id,
+                format,
+                number,
+                days,
+                opening,
+                steps,
+                agrees_with: Vec::new(),
+            });
         }
         let movements = by_movement.into_iter().filter_map(|(id, sightings)| {
             let first = sightings.first()?;

@@ -53,6 +53,9 @@ pub(crate) struct Stretch {
     pub(crate) opening: Option<i128>,
     /// Its entries, by booking day and then as listed.
     pub(crate) steps: Vec<Step>,
+    /// The statements that were known to have some of its entries, under the same references of the bank's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) agrees_with: Vec<Mark>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

@@ -293,6 +293,29 @@ fn a_wire_that_is_booked_again_on_a_swept_account_is_listed() {
 }
 
 #[test]
+fn another_bank_reference_tells_a_wire_apart_once_downloads_have_kept_theirs() {
+    for (reference, is_listed) in [("B1002", false), ("X0001", true)] {
+        let (mut account, mut download) = (Account::new(), Account::new());
+        account.state(2, &[(10, "NTRFNONREF//B1001", "#88")], &[]);
+        account.state(3, &[(20, "NTRFNONREF//B1002", "#10")], &[]);
+        let both =
+            [(10, "NTRFNONREF//B1001", "#88"), (20, &*format!("{WIRE}//{reference}"), "#10")];
+        let both = download.statement(3, &both).replace(":60F:C270303", ":60F:C270302").replacen(
+            ":61:2703030303",
+            ":61:2703020302",
+            1,
+        );
+        account.read(&both, &[]);
+        let swept = [(60, "NTRFNONREF//B1003", "#7"), (-60, "NCHGNONREF//B1004", "Fee")];
+        let swept = account.statement(6, &swept);
+        account.run(&swept);
+        let next = account.statement(8, &[(60, "NTRFNONREF//B1005", "#7")]);
+        let findings = account.run(&next).0["findings"].to_string();
+        assert_eq!(findings.contains("another report"), is_listed, "{findings}");
+    }
+}
+
+#[test]
 fn so_is_one_that_comes_again_in_a_batch() {
     let wires = ["#7", "#88"]
         .map(|it| invoice("CRDT", "", it).replace("<TxDtls>", "<TxDtls><Amt Ccy='EUR'>60</Amt>"));
