@@ -108,7 +108,11 @@ impl Sample {
         for file in &self.files {
             let (text, changes) = change(&file.text, share, rng);
             let changed = File { name: file.name.clone(), text, ..File::default() };
-            if changes > 0 && product.takes(&changed) {
+            // Without a credit and an equal debit, it would be the right statement of another month.
+            let entries =
+                |text: &str| text.matches(":61:").count() + text.matches("<Ntry>").count();
+            let may_cancel = entries(&changed.text) + 2 <= entries(&file.text);
+            if changes > 0 && !may_cancel && product.takes(&changed) {
                 count += changes;
                 files.push(changed);
                 continue;
