@@ -82,6 +82,10 @@ impl EventRules for WithDebts {
         Business.not_received(order, payout)
     }
 
+    fn fraud_requested(&self, request: &ledger::directory::FraudReport) -> Option<Report> {
+        Business.fraud_requested(request)
+    }
+
     fn held(&self, hold: &Hold, change: HoldChange, amount: Amount) -> Option<Report> {
         Business.held(hold, change, amount)
     }
