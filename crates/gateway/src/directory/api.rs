@@ -363,13 +363,6 @@ impl Directory for DirectoryApi {
         grant.check_moves().map_err(refused)?;
         let put = grant.read(call.get_ref()).map_err(refused)?;
         let deadline = deadline::of_call(call.metadata());
-        if let &Command::Direct { record: Record::Alias(account), .. } = put.request.command.bare()
-        {
-            self.api
-                .writer
-                .refuse_closed(&[put.request.scoped_key()], &[account], deadline)
-                .await?;
-        }
         self.api.record_former_account(&put, deadline).await?;
         let posted = self.change(&grant, &call).await?;
         self.api.await_move(&put, deadline).await.map(|()| posted)

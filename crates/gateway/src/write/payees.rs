@@ -127,7 +127,7 @@ impl Writer {
 
     /// Fails if a new request, under one of its `keys`, names a closed account. No money depends on this, so an account that
     /// cannot be read passes.
-    pub(crate) async fn refuse_closed(
+    async fn refuse_closed(
         &self,
         keys: &[ScopedKey],
         accounts: &[AccountId],
@@ -156,7 +156,7 @@ impl Writer {
         Err(Rejection::AccountClosed.into())
     }
 
-    /// Like [`Self::refuse_closed`], for the named receivers of the envelope that `pay` pays.
+    /// Like `refuse_closed`, for the named receivers of the envelope that `pay` pays.
     pub(crate) async fn refuse_closed_receivers(
         &self,
         pay: &Intent,

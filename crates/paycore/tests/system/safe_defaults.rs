@@ -119,13 +119,12 @@ fn the_owners_new_password_ends_the_authorization_of_a_service() {
 }
 
 #[test]
-fn a_closed_account_gets_no_alias_and_no_directed_envelope() {
+fn a_closed_account_gets_no_directed_envelope() {
     let cluster = cluster();
     let (sender, leaver) = (open(&cluster, "--opening 9"), open(&cluster, ""));
     let send = format!("envelope send {sender} --total 1.00 --for {leaver}=1.00 --idempotency-key");
     cluster.json(&format!("{send} before"));
     cluster.json(&format!("account close {leaver}"));
-    fails(&cluster, &format!("alias put acc_leaver {leaver}"), "ACCOUNT_CLOSED");
     fails(&cluster, &format!("{send} after"), "ACCOUNT_CLOSED");
     assert_eq!(cluster.json(&format!("{send} before"))["replayed"], true);
     assert_eq!(balance(&cluster, &sender), 800);
