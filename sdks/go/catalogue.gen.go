@@ -426,6 +426,8 @@ const (
 	CodeTooManyFraudReports = "TOO_MANY_FRAUD_REPORTS"
 	// Check the card's statement and the wallet, which gets a lost debit. For a new payment, use another amount, the wallet or another card, or wait until `until`, with a new idempotency key.
 	CodePossibleRepeat = "POSSIBLE_REPEAT"
+	// Do not use the card again. Pay from the wallet, with a new idempotency key.
+	CodeKeptInWallet = "KEPT_IN_WALLET"
 	// The legs in `paid_legs` are paid, and those in `returned_legs` came back. Fix the cause, then send only the returned legs, with a new idempotency key.
 	CodePartlyPaid = "PARTLY_PAID"
 	// Correct the fields listed in the error and send the request again.
@@ -762,6 +764,7 @@ var catalogue = map[string]entry{
 	CodeTooManyCorrections:     {rejected, 0},
 	CodeTooManyFraudReports:    {rejected, 0},
 	CodePossibleRepeat:         {rejected, 0},
+	CodeKeptInWallet:           {rejected, 0},
 	CodePartlyPaid:             {rejected, 0},
 	CodeInvalidField:           {refused, 0},
 	CodeMissingKey:             {refused, 0},

@@ -212,6 +212,7 @@ type Event struct {
 	//   subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
 	//   idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
 	//   The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
+	// - `fraud_report`, to the payer, with the transfer as the subject: `requested`. The tenant should report it or withdraw it.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// The resource that changed: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`,
 	// `envelopes/env_…`, `offers/off_…`, a transfer, a hold or the account.
@@ -258,7 +259,7 @@ type Event struct {
 	AbnormalOrder *AbnormalOrder `protobuf:"bytes,150,opt,name=abnormal_order,json=abnormalOrder,proto3" json:"abnormal_order,omitempty"`
 	// For an authorization: how the payer was verified. Absent when a standing one is used.
 	Method VerificationMethod `protobuf:"varint,45,opt,name=method,proto3,enum=paycore.v1.VerificationMethod" json:"method,omitempty"`
-	// For a posting: the account or order on the other side. For a used authorization: the payee.
+	// For a posting: the account or order on the other side. For a used authorization or a fraud report: the payee.
 	CounterAccount string `protobuf:"bytes,14,opt,name=counter_account,json=counterAccount,proto3" json:"counter_account,omitempty"`
 	// For a posting: the balance after it. Absent if it does not fit 64 bits.
 	Balance *Money `protobuf:"bytes,15,opt,name=balance,proto3" json:"balance,omitempty"`

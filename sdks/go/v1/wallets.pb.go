@@ -598,7 +598,7 @@ type Authorization struct {
 	Method VerificationMethod `protobuf:"varint,3,opt,name=method,proto3,enum=paycore.v1.VerificationMethod" json:"method,omitempty"`
 	// When it expires, in log time.
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
-	// Whether this is the result of an earlier request with the same key. It may have been used since.
+	// Whether this is the result of an earlier request with the same key. If it has been used or ended since, it shows as expired.
 	Replayed      bool `protobuf:"varint,5,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -217,6 +217,8 @@ class ErrorCode(StrEnum):
     """Correct the fields listed in the error and send the request again."""
     INVALID_RECORD = "INVALID_RECORD"
     """Operators: the gateway and the node run incompatible releases. Upgrade the nodes first."""
+    KEPT_IN_WALLET = "KEPT_IN_WALLET"
+    """Do not use the card again. Pay from the wallet, with a new idempotency key."""
     KEYS_ABSENT = "KEYS_ABSENT"
     """Start the gateway with `--keys FILE`. `paycore keys new --file FILE` creates the file and the first operator key."""
     KEY_FROM_FUTURE = "KEY_FROM_FUTURE"
@@ -687,6 +689,7 @@ class EventType(StrEnum):
     ENVELOPE_EXPIRED = "paycore.envelope.expired.v1"
     ENVELOPE_OPENED = "paycore.envelope.opened.v1"
     ENVELOPE_PAID = "paycore.envelope.paid.v1"
+    FRAUD_REPORT_REQUESTED = "paycore.fraud_report.requested.v1"
     HOLD_EXPIRED = "paycore.hold.expired.v1"
     HOLD_EXTENDED = "paycore.hold.extended.v1"
     HOLD_PLACED = "paycore.hold.placed.v1"
@@ -834,7 +837,7 @@ REJECTIONS = frozenset({
     "ENVELOPE_INDIVISIBLE", "ERASURE_BLOCKED", "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED",
     "HANDLE_BUSY", "HANDLE_NOT_FOUND", "HANDLE_TAKEN", "HEADER_OMITTED", "HOLDER_NAME_MISMATCH", "HOLD_ENDED",
     "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT",
-    "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED",
+    "INVALID_AMOUNT", "INVALID_COMMAND", "KEPT_IN_WALLET", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED",
     "LENDING_CAP_BUSY", "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY", "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE",
     "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND", "METHOD_NOT_ENABLED", "NAME_TAKEN", "NOT_A_BILLER", "NOT_A_WALLET",
     "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE", "NO_CLOSURE_NOTICE",

@@ -4642,6 +4642,7 @@ class WebhookEvent(TypedDict):
       subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
       idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
       The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
+    - `fraud_report`, to the payer, with the transfer as the subject: `requested`. The tenant should report it or withdraw it.
     """
 
 
@@ -7439,7 +7440,7 @@ class EventData(TypedDict):
     closure: NotRequired[ClosureNotice]
     """For `closure.notified` and `closure.blocked`: the notice."""
     counter_account: NotRequired[str]
-    """For a posting: the account or order on the other side. For a used authorization: the payee."""
+    """For a posting: the account or order on the other side. For a used authorization or a fraud report: the payee."""
     credit: NotRequired[CreditEventData]
     """For a credit line: the bill, plan or activity concerned."""
     due_date: NotRequired[str]
@@ -7788,7 +7789,7 @@ class Authorization(TypedDict):
     payments: list[AuthorizedPaymentObject]
     """Its payments. `GetProtection` leaves out those that were made."""
     replayed: NotRequired[bool]
-    """Whether this is the result of an earlier request with the same key. It may have been used since."""
+    """Whether this is the result of an earlier request with the same key. If it has been used or ended since, it shows as expired."""
 
 
 class Batch(TypedDict):
@@ -7856,6 +7857,7 @@ class CloudEvent(TypedDict):
       subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
       idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
       The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
+    - `fraud_report`, to the payer, with the transfer as the subject: `requested`. The tenant should report it or withdraw it.
     """
 
 

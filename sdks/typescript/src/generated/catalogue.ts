@@ -18,7 +18,7 @@ export const REJECTIONS: ReadonlySet<string> = new Set([
   "ERASURE_BLOCKED", "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED", "HANDLE_BUSY",
   "HANDLE_NOT_FOUND", "HANDLE_TAKEN", "HEADER_OMITTED", "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED",
   "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT", "INVALID_AMOUNT",
-  "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LENDING_CAP_BUSY",
+  "INVALID_COMMAND", "KEPT_IN_WALLET", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LENDING_CAP_BUSY",
   "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY", "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED",
   "MARK_NOT_FOUND", "METHOD_NOT_ENABLED", "NAME_TAKEN", "NOT_A_BILLER", "NOT_A_WALLET", "NOT_CANCELLABLE",
   "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE", "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT",
@@ -288,6 +288,8 @@ export const ErrorCode = {
   INVALID_FIELD: "INVALID_FIELD",
   /** Operators: the gateway and the node run incompatible releases. Upgrade the nodes first. */
   INVALID_RECORD: "INVALID_RECORD",
+  /** Do not use the card again. Pay from the wallet, with a new idempotency key. */
+  KEPT_IN_WALLET: "KEPT_IN_WALLET",
   /** Start the gateway with `--keys FILE`. `paycore keys new --file FILE` creates the file and the first operator key. */
   KEYS_ABSENT: "KEYS_ABSENT",
   /** The cluster clock is behind, as after more than seven days of downtime, so the request would be dated in the past. Retry later with the same key. Operators: if the machines' clocks are right, run `paycore cluster accept-clock`. Otherwise repair them. */
@@ -758,6 +760,7 @@ export const EventType = {
   ENVELOPE_EXPIRED: "paycore.envelope.expired.v1",
   ENVELOPE_OPENED: "paycore.envelope.opened.v1",
   ENVELOPE_PAID: "paycore.envelope.paid.v1",
+  FRAUD_REPORT_REQUESTED: "paycore.fraud_report.requested.v1",
   HOLD_EXPIRED: "paycore.hold.expired.v1",
   HOLD_EXTENDED: "paycore.hold.extended.v1",
   HOLD_PLACED: "paycore.hold.placed.v1",

@@ -332,7 +332,7 @@ export interface Schemas {
     name: string;
     /** Its payments. `GetProtection` leaves out those that were made. */
     payments: Schemas["AuthorizedPaymentObject"][];
-    /** Whether this is the result of an earlier request with the same key. It may have been used since. */
+    /** Whether this is the result of an earlier request with the same key. If it has been used or ended since, it shows as expired. */
     replayed?: boolean;
   };
   /** Authorizes a service. */
@@ -1018,6 +1018,7 @@ export interface Schemas {
      *     subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
      *     idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
      *     The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
+     *   - `fraud_report`, to the payer, with the transfer as the subject: `requested`. The tenant should report it or withdraw it.
      */
     type: string;
   };
@@ -2485,7 +2486,7 @@ export interface Schemas {
     balance?: Schemas["Balance"];
     /** For `closure.notified` and `closure.blocked`: the notice. */
     closure?: Schemas["ClosureNotice"];
-    /** For a posting: the account or order on the other side. For a used authorization: the payee. */
+    /** For a posting: the account or order on the other side. For a used authorization or a fraud report: the payee. */
     counter_account?: string;
     /** For a credit line: the bill, plan or activity concerned. */
     credit?: Schemas["CreditEventData"];
@@ -6737,6 +6738,7 @@ export interface Schemas {
      *     subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
      *     idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
      *     The tenant's rules give `flagged`, `challenged`, `held` and `denied`.
+     *   - `fraud_report`, to the payer, with the transfer as the subject: `requested`. The tenant should report it or withdraw it.
      */
     type: string;
   };
