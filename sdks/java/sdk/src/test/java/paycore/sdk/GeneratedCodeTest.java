@@ -106,6 +106,7 @@ class GeneratedCodeTest {
         .filter(method -> Repetition.of(method, requestOf(method)) == Repetition.ONCE)
         .map(MethodDescriptor::getBareMethodName)
         .collect(Collectors.toSet());
-    assertEquals(Set.of("AdvanceClock", "CreateApiKey", "SetNodeCondition", "StartRush", "StartScaling", "StopRush"), once);
+    assertEquals(Set.of("AdvanceClock", "CreateApiKey", "CountRiskFindings", "RecoverCards",
+        "SetNodeCondition", "StartRush", "StartScaling", "StopRush"), once);
   }
 }
