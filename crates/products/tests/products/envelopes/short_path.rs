@@ -2,8 +2,8 @@
 
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, AccountKind, Command, EventRules, Input, Order, OrderId, OrderKind, Payout, Posted,
-    Present, Product, Products, Rejection, Report, Step, Trigger,
+    AccountId, AccountKind, Command, EventRules, Guard, Input, Order, OrderId, OrderKind, Payout,
+    Posted, Present, Product, Products, Rejection, Report, Step, Trigger,
 };
 use products::Business;
 
@@ -46,6 +46,10 @@ impl Product for General {
 impl Products for General {
     fn product(&self, kind: OrderKind) -> Option<&dyn Product> {
         if kind == AccountKind::Envelope.into() { Some(self) } else { Business.product(kind) }
+    }
+
+    fn guard(&self) -> Option<&dyn Guard> {
+        Business.guard()
     }
 }
 
