@@ -15,7 +15,7 @@ use super::report::{Doubt, Kind};
 use super::rules::{Rules, Ruling};
 use super::{evidence, notifications, postings, restore, reversals};
 use crate::register::{Item, Known, Share, Target, Unknown};
-use crate::statement::Entry;
+use crate::statement::{Entry, Nature};
 
 /// An item without a decision.
 pub(super) struct Open<'a> {
@@ -70,6 +70,8 @@ pub(super) struct Planner<'a> {
     pub(super) rules: &'a Rules<'a>,
     pub(super) currency: Currency,
     accepted: &'a BTreeSet<Proposal>,
+    /// The open fees, which reverse no wire.
+    fees: HashSet<&'a str>,
     pub(super) open: Vec<Open<'a>>,
     pub(super) plan: Plan,
 }
@@ -96,15 +98,12 @@ impl<'a> Planner<'a> {
             };
             Open { item, entry, ruling }
         });
-        Self {
-            known,
-            books,
-            rules,
-            currency,
-            accepted,
-            open: open.collect(),
-            plan: Plan::default(),
-        }
+        let open: Vec<_> = open.collect();
+        let is_fee =
+            |it: &Entry| it.nature == Nature::Charge && !it.is_return && it.contradiction.is_none();
+        let fees =
+            open.iter().filter(|it| it.entry.is_some_and(is_fee)).map(|it| it.item.id).collect();
+        Self { known, books, rules, currency, accepted, fees, open, plan: Plan::default() }
     }
 
     /// `rejected` has the items whose booking the ledger has rejected in this run, with the reason.
@@ -168,6 +167,7 @@ impl<'a> Planner<'a> {
         let Self { known, rules, accepted, .. } = *self;
         let decided: HashSet<_> = self.plan.decisions.iter().map(|it| it.0.as_str()).collect();
         let debits = known.open_items().filter(|it| it.amount < 0 && !decided.contains(it.id));
+        let debits = debits.filter(|it| !self.fees.contains(it.id));
         let debits: HashMap<_, _> = debits.map(|it| (-it.amount, it)).collect();
         let balance = Balance::of(known, self.books);
         let mut room = balance.as_ref().map(|it| it.room(&decided));

@@ -113,7 +113,9 @@ impl<'a> Repeats<'a> {
         let words = looks.reference.into_iter().chain(looks.text).map(|it| Key::Words(amount, it));
         let near = words.chain([Key::Amount(amount), Key::Sum(amount.signum())]).flat_map(alike);
         let near = near.filter(|(old, it, _)| {
-            it.days.meet(days.widened(DAYS_APART_MAX)) && !old.contradict(looks)
+            it.days.meet(days.widened(DAYS_APART_MAX))
+                && !old.contradict(looks)
+                && !old.are_for_other_customers(looks)
         });
         same.chain(near).next().map(|(_, it, _)| it.id.clone())
     }

@@ -121,6 +121,7 @@ fn movement(sightings: &[&Sighting], place: Option<(Mark, usize)>) -> Option<Mov
         bank_reference: Mark::of_reference(&it.bank_reference),
         party,
         sender: None,
+        customer: None,
         is_single: reference.is_some() || party.is_some(),
         is_batch: false,
     };

@@ -43,6 +43,9 @@ pub(crate) struct Looks {
     /// Enough bits of a sender's account to know it again, and too few to work it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) sender: Option<u32>,
+    /// A few bits of the one customer's reference that it quotes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) customer: Option<u16>,
     /// It names a sender or a reference, so it is not the sum of a batch.
     pub(crate) is_single: bool,
     pub(crate) is_batch: bool,
@@ -76,6 +79,7 @@ impl Looks {
             party,
             sender: Self::sender_of(entry)
                 .filter(|_| entry.amount > 0 && !entry.is_return && !is_batch),
+            customer: Self::customer_of(entry).filter(|_| !is_batch),
             is_single: !is_batch && (reference.is_some() || party.is_some()),
             is_batch,
         }
@@ -84,6 +88,16 @@ impl Looks {
     pub(crate) fn sender_of(entry: &Entry) -> Option<u32> {
         let account = Some(&entry.party_account).filter(|it| !it.is_empty())?;
         u32::from_str_radix(clip(&digest(account), 6), 16).ok()
+    }
+
+    fn customer_of(entry: &Entry) -> Option<u16> {
+        let all = entry.wording.references();
+        let only = all.first().filter(|first| all.iter().all(|it| it == *first))?;
+        u16::from_str_radix(clip(&digest(&only.to_string()), 3), 16).ok()
+    }
+
+    pub(crate) fn are_for_other_customers(&self, other: &Self) -> bool {
+        self.customer.zip(other.customer).is_some_and(|(one, other)| one != other)
     }
 
     pub(crate) fn share_bank_reference(&self, other: &Self) -> bool {

@@ -209,7 +209,7 @@ impl Sample {
 /// Whether the books would differ from the bank even if all listed entries were booked, except credits that may be repeats.
 fn shows_difference(report: &Value) -> bool {
     let [bank, books] = ["bank", "books"].map(|it| report["closing"][it].as_i64().unwrap_or(0));
-    let findings = report["findings"].as_array().unwrap().iter();
+    let findings = report["findings"].as_array().into_iter().flatten();
     let entries = findings.filter(|it| it["id"].as_str().is_some_and(|it| it.starts_with("2027")));
     let counted = entries.filter(|it| {
         let is_repeat = it["detail"].as_str().unwrap().contains("another report");

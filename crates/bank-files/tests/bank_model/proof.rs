@@ -293,6 +293,23 @@ fn a_wire_that_is_booked_again_on_a_swept_account_is_listed() {
 }
 
 #[test]
+fn another_customers_reference_tells_a_wire_apart() {
+    for (text, expected) in [("#88", &[][..]), ("#7", &["ambiguous"]), ("#7 #88", &["ambiguous"])] {
+        let mut account = Account::new();
+        account.state(6, &[(60, WIRE, "Rent #7"), (-60, "NCHGNONREF", "Fee")], &[]);
+        account.state(8, &[(60, WIRE, text)], expected);
+    }
+}
+
+#[test]
+fn a_fee_that_may_be_a_repeat_holds_back_no_wire_of_its_amount() {
+    let (mut account, fee) = (Account::new(), (-20, "NCHGNONREF", "Fee"));
+    account.state(6, &[fee, (20, WIRE, "#7")], &[]);
+    account.state(8, &[(20, WIRE, "#88"), fee, (50, WIRE, "#10")], &["ambiguous", "not_booked"]);
+    assert_eq!(account.booked(), "c-7 20, fees -20, c-88 20");
+}
+
+#[test]
 fn another_bank_reference_tells_a_wire_apart_once_downloads_have_kept_theirs() {
     for (reference, is_listed) in [("B1002", false), ("X0001", true)] {
         let (mut account, mut download) = (Account::new(), Account::new());
