@@ -98,15 +98,16 @@ impl Api {
         // The request is in the log, so a failed read leaves its result unknown.
         let look = || async move {
             let read = self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await;
-            read.ok().and_then(|(order, now, _)| result(&order, now))
+            read.ok().map(|(order, now, _)| (result(&order, now), is_stranded(&order)))
         };
         if no_wait {
-            let verdict = if posted.replayed { look().await } else { None };
+            let verdict = if posted.replayed { look().await.and_then(|it| it.0) } else { None };
             return match verdict {
                 Some(Err(why)) => Err(status::rejected(failed(why, id, &posted))),
                 Some(Ok(())) | None => Ok(posted),
             };
         }
+        let mut waits = false;
         for pause in PAUSES.build() {
             let is_draining = *self.draining.borrow();
             if is_draining || deadline.saturating_duration_since(Instant::now()) <= pause {
@@ -114,12 +115,15 @@ impl Api {
             }
             sleep(pause).await;
             match look().await {
-                Some(Ok(())) => return Ok(posted),
-                Some(Err(why)) => return Err(status::rejected(failed(why, id, &posted))),
+                Some((Some(Ok(())), _)) => return Ok(posted),
+                Some((Some(Err(why)), _)) => {
+                    return Err(status::rejected(failed(why, id, &posted)));
+                }
+                Some((None, is_stranded)) => waits = is_stranded,
                 None => {}
             }
         }
-        Err(under_way(id))
+        Err(if waits { stranded(id) } else { under_way(id) })
     }
 }
 
@@ -168,5 +172,18 @@ fn failed(why: Rejection, order: OrderId, posted: &v1::Posted) -> v1::Rejected {
 
 fn under_way(order: OrderId) -> Status {
     let cause = format!("{} is under way, and the bank has not answered", id_of(order));
+    status::failure_because(Failure::OutcomeUnknown, &cause)
+}
+
+fn is_stranded(order: &Order) -> bool {
+    order.id.kind() == Some(AccountKind::Repayment)
+        && repayment::Body::of(order).awaited().is_some()
+}
+
+fn stranded(order: OrderId) -> Status {
+    let cause = format!(
+        "the bank has made {}, but a restore has lost its wallet, line or payee; create that again under its first key",
+        id_of(order)
+    );
     status::failure_because(Failure::OutcomeUnknown, &cause)
 }

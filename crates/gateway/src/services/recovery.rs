@@ -1,6 +1,6 @@
 //! Books what a bank has paid since the backup, one page a call, and then opens its gate.
 //!
-//! The adapter's list is read twice, for the two [passes](Pass). If the adapter has no list, or has lost the start of it, the daily
+//! The adapter's list is read once for each [pass](Pass). If the adapter has no list, or has lost the start of it, the daily
 //! files follow. A last reading reports what is still open. The page token is the whole state, and every page can be repeated.
 
 use futures::{StreamExt, TryStreamExt, stream};
@@ -41,7 +41,8 @@ impl Place {
         let (stage, after) = token.split_once('.').unwrap_or((token, ""));
         let cursor = (!after.is_empty()).then(|| after.to_owned());
         Some(match stage {
-            "" | "income" => Self::List(Pass::Income, cursor),
+            "" | "returns" => Self::List(Pass::Returns, cursor),
+            "income" => Self::List(Pass::Income, cursor),
             "payouts" => Self::List(Pass::Payouts, cursor),
             "report" => Self::Report(cursor),
             "files" | "rest" => {
@@ -55,9 +56,13 @@ impl Place {
 
     fn token(&self) -> String {
         match self {
-            Self::List(Pass::Income, after) => format!("income.{}", after.as_deref().unwrap_or("")),
-            Self::List(Pass::Payouts, after) => {
-                format!("payouts.{}", after.as_deref().unwrap_or(""))
+            Self::List(pass, after) => {
+                let stage = match pass {
+                    Pass::Returns => "returns",
+                    Pass::Income => "income",
+                    Pass::Payouts => "payouts",
+                };
+                format!("{stage}.{}", after.as_deref().unwrap_or(""))
             }
             Self::Report(after) => format!("report.{}", after.as_deref().unwrap_or("")),
             Self::File { date, after, follows_list: false } => format!("files.{date}.{after}"),
@@ -129,7 +134,8 @@ impl Page<'_> {
                 self.book_file(date, after, follows_list).await?
             }
         };
-        self.report.has_debits = !matches!(next, Some(Place::List(Pass::Income, _)));
+        self.report.has_debits =
+            !matches!(next, Some(Place::List(Pass::Returns | Pass::Income, _)));
         let mark = if self.is_blocked { BLOCKED } else { "" };
         self.report.next_page_token =
             next.map(|next| format!("{mark}{}", next.token())).unwrap_or_default();
@@ -146,14 +152,14 @@ impl Page<'_> {
         pass: Pass,
         after: Option<String>,
     ) -> Result<Option<Place>, Status> {
-        let has_list = pass == Pass::Payouts || after.is_some();
-        let Some(mut page) = self.list(after, has_list).await? else {
+        let has_list = pass != Pass::Returns || after.is_some();
+        let Some(page) = self.list(after, has_list).await? else {
             return Ok(Some(self.first_file(false)));
         };
-        page.payments.retain(|payment| payment.pass() == pass);
-        self.book_payments(&page.payments).await?;
+        self.book_payments(&page.payments, Some(pass)).await?;
         Ok(match (page.next, pass) {
             (Some(next), _) => Some(Place::List(pass, Some(next))),
+            (None, Pass::Returns) => Some(Place::List(Pass::Income, None)),
             (None, Pass::Income) => Some(Place::List(Pass::Payouts, None)),
             (None, Pass::Payouts) if page.complete_since > self.gate.loss.since => {
                 Some(self.first_file(true))
@@ -174,7 +180,7 @@ impl Page<'_> {
             Some(page) if follows_list && page.complete_since > since => {
                 (page.epoch, page.complete_since)
             }
-            Some(_) => return Ok(Some(Place::List(Pass::Income, None))),
+            Some(_) => return Ok(Some(Place::List(Pass::Returns, None))),
             None => (self.gate.epoch, self.gate.restored_at),
         };
         let (end, next_day) = (asked_until.plus_ms(self.bank.window_ms.into()), date.plus_days(1));
@@ -185,7 +191,7 @@ impl Page<'_> {
             return Ok(None);
         }
         let Some(payments) = self.file(date, after, end).await? else { return Ok(None) };
-        self.book_payments(&payments).await?;
+        self.book_payments(&payments, None).await?;
         if let Some(last) = payments.get(LIST_PAGE_MAX - 1) {
             return Ok(Some(Place::File { date, after: last.reference.clone(), follows_list }));
         }
@@ -244,8 +250,13 @@ impl Page<'_> {
         Ok(Some(page))
     }
 
-    async fn book_payments(&mut self, payments: &[ListedPayment]) -> Result<(), Status> {
-        let bookings: Vec<_> = payments.iter().map(|payment| self.book_payment(payment)).collect();
+    async fn book_payments(
+        &mut self,
+        payments: &[ListedPayment],
+        pass: Option<Pass>,
+    ) -> Result<(), Status> {
+        let bookings: Vec<_> =
+            payments.iter().map(|payment| self.book_payment(payment, pass)).collect();
         let all: Vec<_> = stream::iter(bookings).buffered(AT_ONCE).try_collect().await?;
         let (report, mut unnoted) = (&mut self.report, Vec::new());
         for (booked, listed) in all.into_iter().zip(payments) {
@@ -254,7 +265,9 @@ impl Page<'_> {
                 Booked::Recovered => report.recovered = report.recovered.saturating_add(1),
                 Booked::Unnoted(order) => {
                     report.without_note = report.without_note.saturating_add(1);
-                    unnoted.extend(order.map(|order| (TenantId(0), order)));
+                    // The last reading reports on the list, and there is none of the files.
+                    let order = order.filter(|_| pass.is_none());
+                    unnoted.extend(order.map(|order| (listed, TenantId(0), order)));
                 }
                 Booked::Rejected(why) => {
                     report.unbookable.push(format!("{}: {why}", listed.reference));
@@ -265,7 +278,11 @@ impl Page<'_> {
         self.report_open(unnoted).await
     }
 
-    async fn book_payment(&self, listed: &ListedPayment) -> Result<Booked, Status> {
+    async fn book_payment(
+        &self,
+        listed: &ListedPayment,
+        pass: Option<Pass>,
+    ) -> Result<Booked, Status> {
         let Self { api, grant, directory, deadline, .. } = *self;
         let submit = move |request: ledger::Request| async move {
             let is_action = matches!(request.command, Command::Act { .. });
@@ -273,20 +290,26 @@ impl Page<'_> {
             let intent = if is_action { grant.attribute(intent) } else { intent };
             api.writer.ask(intent, deadline.into()).await.map(|(_, answer)| answer.outcome)
         };
-        Ok(convert::recover_payment(listed, self.bank.number, directory, submit).await?)
+        Ok(convert::recover_payment(listed, pass, self.bank.number, directory, submit).await?)
     }
 
-    /// Reports on a page of payments with notes. It comes last, because a later payment can settle an earlier one.
+    /// Reports on a page of payments. It comes last, because a later payment can settle an earlier one.
     async fn report(&mut self, after: Option<String>) -> Result<Option<Place>, Status> {
         let has_list = after.is_some();
         let Some(page) = self.list(after, has_list).await? else { return Ok(None) };
-        let noted = |listed: &ListedPayment| listed.noted_order(self.bank.number, self.directory);
-        let orders = page.payments.iter().filter_map(noted).collect();
+        let mut orders = Vec::new();
+        for listed in &page.payments {
+            let own = listed.orders(self.bank.number, self.directory).into_iter();
+            orders.extend(own.map(|(tenant, order)| (listed, tenant, order)));
+        }
         self.report_open(orders).await?;
         Ok(page.next.map(|next| Place::Report(Some(next))))
     }
 
-    async fn report_open(&mut self, orders: Vec<(TenantId, OrderId)>) -> Result<(), Status> {
+    async fn report_open(
+        &mut self,
+        orders: Vec<(&ListedPayment, TenantId, OrderId)>,
+    ) -> Result<(), Status> {
         let reads: Vec<_> = orders.into_iter().map(|order| self.open_work(order)).collect();
         let all: Vec<_> = stream::iter(reads).buffered(AT_ONCE).try_collect().await?;
         for (case, stranded) in all {
@@ -299,13 +322,15 @@ impl Page<'_> {
     /// What the operator has yet to do, or to know, about a payment.
     async fn open_work(
         &self,
-        (tenant, id): (TenantId, OrderId),
+        (listed, tenant, id): (&ListedPayment, TenantId, OrderId),
     ) -> Result<(Option<v1::SuspenseCase>, Option<v1::StrandedPayment>), Status> {
         let (reads, deadline) = (&self.api.reads, self.deadline);
         let Some(order) = reads.own_order(tenant, id, ReadOptions::fresh(deadline)).await? else {
             return Ok((None, None));
         };
-        let mut case = convert::recovered_case(&order, &self.api.banks);
+        // The other side of a card's repayment by card may have taken the id.
+        let is_its = |case: &v1::SuspenseCase| case.reference == listed.reference;
+        let mut case = convert::recovered_case(&order, &self.api.banks).filter(is_its);
         if case.is_some() {
             let id = convert::clearing_id(id);
             let clearing = reads.own_order(tenant, id, ReadOptions::fresh(deadline)).await?;

@@ -358,7 +358,8 @@ fn an_adapter_that_answers_404_for_a_while_opens_no_gate() {
     let files = page("--no-recoveries", "").unwrap().next.unwrap();
     let back = page("", &files).unwrap();
     assert_eq!(back.waiting_banks, ["sim"]);
-    let payouts = page("", &back.next.unwrap()).unwrap().next.unwrap();
+    let income = page("", &back.next.unwrap()).unwrap().next.unwrap();
+    let payouts = page("", &income).unwrap().next.unwrap();
     let error = page("--no-recoveries", &payouts).unwrap_err();
     assert!(error.to_string().contains("stopped serving"), "{error}");
     assert_eq!(page("", &payouts).unwrap().waiting_banks, [""; 0]);

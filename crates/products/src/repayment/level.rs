@@ -34,9 +34,11 @@ impl Leveled for Action {
             Self::Hear(..) | Self::HearFrom(..) | Self::NotPaid(..) | Self::Release(..) => {
                 LEVEL_FIRST
             }
-            Self::Recover(..) | Self::BookUnnoted(_) | Self::Doubt(_) | Self::Assign { .. } => {
-                Feature::CardRecovery.level()
-            }
+            Self::Recover(..)
+            | Self::BookUnnoted(_)
+            | Self::Doubt(_)
+            | Self::Assign { .. }
+            | Self::AnnounceReturn(..) => Feature::CardRecovery.level(),
         }
     }
 }

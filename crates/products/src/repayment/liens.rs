@@ -18,7 +18,7 @@ fn uncollected(case: OrderId, present: Present<'_>) -> Option<Amount> {
 }
 
 /// The draw that brings an order's balance as near to this sum as the wallet allows.
-fn top_up(order: &Order, body: &Body, sum: u64, present: Present<'_>) -> Option<Draw> {
+pub(super) fn top_up(order: &Order, body: &Body, sum: u64, present: Present<'_>) -> Option<Draw> {
     let payer = body.terms.account;
     let more = drawable(present.account(payer), order).min(sum.saturating_sub(order.balance));
     Some(Draw { payer, amount: Amount::from_minor(more).ok()? })

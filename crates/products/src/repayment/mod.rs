@@ -11,6 +11,7 @@ mod orphans;
 mod privileged;
 mod recovery;
 mod refunds;
+mod returns;
 mod settlement;
 mod stored;
 mod suspense;

@@ -38,7 +38,7 @@ use crate::repayment::note::Note;
 use crate::repayment::recovery::{self, Lost, Recovery};
 use crate::repayment::refunds::{self, Refunds};
 use crate::repayment::unnoted::{self, Unnoted};
-use crate::repayment::{credit, liens, orphans, settlement, suspense, under_way};
+use crate::repayment::{credit, liens, orphans, returns, settlement, suspense, under_way};
 use crate::tables::Cards;
 use crate::tables::tariff::Funding;
 
@@ -124,6 +124,8 @@ pub enum Action {
     Doubt(Box<Unnoted>),
     /// Tells that order against which account the operator clears the payment, with which clearing.
     Assign { account: AccountId, case: OrderId },
+    /// Makes it known that the lost cluster has sent a refused payment back to its card.
+    AnnounceReturn(Box<Note>, Word),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -396,7 +398,9 @@ impl Product for Repayments {
         present: Present<'_>,
     ) -> Option<(TenantId, Currency)> {
         match codec::get_hot(action).ok()? {
-            Action::Recover(note, ..) => Some((tenant, note.currency)),
+            Action::Recover(note, ..) | Action::AnnounceReturn(note, _) => {
+                Some((tenant, note.currency))
+            }
             Action::BookUnnoted(lost) => Some((tenant, lost.currency)),
             Action::Doubt(lost) => {
                 Some((unnoted::tenant_of(&lost, order, present).unwrap_or(tenant), lost.currency))
@@ -465,6 +469,9 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
                 Action::Release(receiver) => suspense::release(order, receiver, present),
                 Action::Recover(note, side, word) => {
                     recovery::recover(order, *note, side, word, present)
+                }
+                Action::AnnounceReturn(note, word) => {
+                    returns::announce(order, *note, word, present)
                 }
                 Action::BookUnnoted(lost) => unnoted::book(order, &lost, present),
                 Action::Doubt(lost) => unnoted::doubt(order, &lost, present),
@@ -750,7 +757,8 @@ pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {
 /// Sends the customer record the final state, and whether a card's money has stayed in the account.
 fn tell_end(body: &Body) -> Option<Effect> {
     let ((customer, note), state) = (body.terms.customer()?, body.course?.state());
-    let is_kept = state == State::Refunded && body.terms.from.is_some();
+    let is_kept =
+        state == State::Refunded && body.terms.from.is_some() && !body.recovery.is_returned;
     let lost = body.recovery.is_lost.then_some(Lost::Ended);
     let ended = Ended { note, has_moved: state == State::Done, is_kept, lost };
     Some(Effect::Tell(customer, encode(&ended)))

@@ -7,17 +7,19 @@
 //! went elsewhere. It then ends in unclaimed funds or suspense, or passes through the wallet.
 //!
 //! For a payee it waits a day, since an order that has expired looks like one that is missing. Its money is in the wallet meanwhile,
-//! which cannot pay that payee in another way, and stays there afterwards.
+//! which cannot pay that payee in another way, and stays there afterwards. What its lost refunds have already brought to the card is
+//! kept in the payment between the tries, so that it cannot be spent again.
 
 use ledger::{
-    AccountId, FreezeScope, Order, OrderId, Present, RETENTION_MS, Rejection, Step, Time,
+    AccountId, Effect, FreezeScope, Movement, Order, OrderId, Present, RETENTION_MS, Rejection,
+    Step, Time,
 };
 
 use super::order::{Body, DAY_MS};
 use super::recovery::drawable;
-use super::unnoted;
+use super::{liens, unnoted};
 use crate::event::repayment::{Kind, State};
-use crate::model::pause::look_seldom;
+use crate::model::pause::{look_seldom, next_look};
 
 /// A try at another shard's payee shows in the wallet's statement. So the delay starts at this, and doubles.
 const FIRST_TRY_MS: u64 = 60 * 1_000;
@@ -50,6 +52,11 @@ impl Body {
     /// Whether it waits for its wallet or its line.
     pub(super) const fn is_unbooked(&self) -> bool {
         self.recovery.is_orphan && self.course.is_none()
+    }
+
+    /// Whether it is between two tries of its payee.
+    pub(super) fn awaits_payee(&self) -> bool {
+        self.recovery.is_orphan && self.course.is_some_and(|course| course.paying().is_some())
     }
 
     const fn patience_ends(&self) -> Time {
@@ -110,5 +117,29 @@ pub(super) fn await_payee(body: &Body, why: Rejection, now: Time) -> Option<Step
     let mut body = Body { course: Some(course.unpaid()), ..body.clone() };
     body.recovery.is_orphan = true;
     let delay_ms = now.0.saturating_sub(body.recovery.at.0).max(FIRST_TRY_MS);
-    Some(body.step(now.plus_ms(delay_ms).min(body.patience_ends())))
+    body.recovery.next_try = now.plus_ms(delay_ms).min(body.patience_ends());
+    let has_claims = !body.recovery.claims.is_empty();
+    Some(body.step(if has_claims { now.plus_ms(1) } else { body.recovery.next_try }))
+}
+
+/// The step that takes the amount of its lost refunds out of the wallet until the next try, or gives it back for that.
+pub(super) fn hold_claims(
+    order: &Order,
+    body: &Body,
+    present: Present<'_>,
+    is_shut: bool,
+) -> Option<Step> {
+    let (now, next_try) = (present.now, body.recovery.next_try);
+    if !body.awaits_payee() || body.recovery.claims.is_empty() {
+        return None;
+    }
+    if is_shut || now < next_try {
+        let claimed = body.recovery.claims.iter().map(|(_, amount)| amount.minor());
+        let draw = liens::top_up(order, body, claimed.fold(0, u64::saturating_add), present);
+        let due = if is_shut { next_look(present.directory, now) } else { next_try };
+        return Some(body.step(due).post(Movement::default().after_drawing(draw)));
+    }
+    // The message has the payee tried in this entry, before any request can spend that money.
+    let released = || body.step(now.plus_ms(1)).post(unnoted::release(order, body));
+    (order.balance > 0).then(|| released().with(Effect::Send(order.id, Vec::new())))
 }

@@ -37,7 +37,11 @@ pub(super) fn of_input(order: &Order, input: Input<'_>, is_attributed: bool) -> 
                 (AuditAction::Suspense, format!("assigned to {account}"))
             }
             // The opening of the bank's gate is recorded instead.
-            Action::Recover(..) | Action::Doubt(_) | Action::Hear(..) | Action::HearFrom(..) => {
+            Action::Recover(..)
+            | Action::AnnounceReturn(..)
+            | Action::Doubt(_)
+            | Action::Hear(..)
+            | Action::HearFrom(..) => {
                 return None;
             }
         },

@@ -5,6 +5,7 @@
 //!
 //! | Step | What happens |
 //! | --- | --- |
+//! | Announce | The [return](super::returns) of a refused payment is made known first |
 //! | Recover | The order is created. A credit line gets its activity back; a refund asks its payment what the wallet has received |
 //! | Start | A payout leaves the wallet, and what that lacks goes to suspense. The customer record marks the schedule as run |
 //! | Hear | The bank's word is applied. A payout from another card proves that card's debit |
@@ -25,7 +26,7 @@ use ledger::{
 use super::course::{Bank, Course, Goal};
 use super::note::Note;
 use super::order::{Body, Ended, Terms, encode, hear_in, not_paid};
-use super::{credit, liens, orphans, suspense, unnoted};
+use super::{credit, liens, orphans, returns, suspense, unnoted};
 use crate::bank::{Fate, Word};
 use crate::event::repayment::{Kind, State};
 use crate::message::credit::Message;
@@ -47,9 +48,9 @@ pub(super) struct Recovery {
     /// Whether it [waits](orphans) for something that was lost too, or has done so for its payee.
     pub(super) is_orphan: bool,
     /// The sum of its lost refunds, in minor units.
-    returned: u64,
+    pub(super) returned: u64,
     /// Whether money that the payee refuses must not go back to the card.
-    keeps_money: bool,
+    pub(super) keeps_money: bool,
     booking: Option<Booking>,
     /// What the wallet lacked of a payout.
     shortfall: Option<Shortfall>,
@@ -65,6 +66,10 @@ pub(super) struct Recovery {
     pub(super) case: Option<OrderId>,
     /// Whether a card payment has its refunds [in its own balance](liens).
     pub(super) keeps_refunds: bool,
+    /// Whether it is a card payment that the lost cluster has [returned](returns), or announces that return.
+    pub(super) is_returned: bool,
+    /// When a payment that waits for its payee tries it again.
+    pub(super) next_try: Time,
 }
 
 /// The work of a request to recover the payment.
@@ -282,13 +287,16 @@ pub(super) fn receive(
         ToPayment::Continue if is_starting => start(order, body, u64::MAX, present),
         ToPayment::RefundInWallet(minor) if is_starting => start(order, body, minor, present),
         ToPayment::Continue => apply_word(order, body, present),
-        ToPayment::LostRefund(amount) => Ok(note_lost_refund(order, body, from, amount)),
+        ToPayment::LostRefund(amount) => {
+            Ok(note_lost_refund(order, body, from, amount, present.now))
+        }
         ToPayment::LostReturn(amount) => {
             // Its payer was told that it had failed, so it must not wait for its payee.
             if let Some(course) = body.course.and_then(Course::paying) {
                 body.course = Some(course.paid(false));
             }
-            Ok(note_lost_refund(order, body, from, amount))
+            body.recovery.is_returned = true;
+            Ok(note_lost_refund(order, body, from, amount, present.now))
         }
         ToPayment::RefundInWallet(_) => Err(Rejection::InvalidCommand),
     }
@@ -300,7 +308,10 @@ pub(super) fn wake(order: &Order, body: &Body, now: Time) -> Step {
     let has_claim = !body.recovery.claims.is_empty() && body.refunds.unhandled() > 0;
     let has_lien = body.recovery.is_doubt || body.recovery.keeps_refunds;
     let is_waiting = has_lien || ((has_claim || body.awaited().is_some()) && !is_in_flight);
-    if is_waiting { Step::wait(now) } else { Step::unchanged(order) }
+    if !is_waiting {
+        return Step::unchanged(order);
+    }
+    Body { recovery: Recovery { next_try: now, ..body.recovery.clone() }, ..body.clone() }.step(now)
 }
 
 /// Brings the payment to where it was when the bank was asked. The wallet pays at most `draw_max` of a payout.
@@ -423,7 +434,11 @@ pub(super) fn on_deadline(order: &Order, body: &Body, present: Present<'_>) -> O
     {
         return Some(begin(order, body.clone(), booking, present));
     }
-    if let Some(step) = liens::keep_refunds(order, body, present) {
+    if body.announces_return() {
+        return Some(Step::END);
+    }
+    let held = || orphans::hold_claims(order, body, present, is_shut());
+    if let Some(step) = liens::keep_refunds(order, body, present).or_else(held) {
         return Some(step);
     }
     let must_wait = match body.recovery.booking {
@@ -432,6 +447,9 @@ pub(super) fn on_deadline(order: &Order, body: &Body, present: Present<'_>) -> O
     };
     if must_wait {
         return Some(Step::wait(next_look(directory, now)));
+    }
+    if let Some(step) = returns::refuse_again(order, body, present) {
+        return Some(step);
     }
     // No merchant will repeat the refunds of a payment that it has not had, so the wallet covers them.
     if body.is_refused() && order.balance == 0 && !body.recovery.claims.is_empty() {
@@ -457,7 +475,13 @@ pub(super) fn return_shortfall(order: &Order, body: &Body, present: Present<'_>)
 }
 
 /// Counts a refund that has reached the card as handled, and tells it how much of it the wallet has.
-fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amount) -> Step {
+fn note_lost_refund(
+    order: &Order,
+    mut body: Body,
+    refund: OrderId,
+    amount: Amount,
+    now: Time,
+) -> Step {
     body.recovery.keeps_money = true;
     // A payment may not have heard its bank yet, or may still wait for its payee.
     let has_payee =
@@ -470,7 +494,8 @@ fn note_lost_refund(order: &Order, mut body: Body, refund: OrderId, amount: Amou
     {
         body.recovery.claims.push((clearing_id(refund), rest));
     }
-    body.step(order.due).with(ToPayment::RefundInWallet(in_wallet).to(refund))
+    let due = if body.awaits_payee() { Some(now) } else { order.due };
+    body.step(due).with(ToPayment::RefundInWallet(in_wallet).to(refund))
 }
 
 /// The step of a payment whose lost refunds are in suspense. What the merchant repeats clears them, and does not go to the card.

@@ -172,13 +172,18 @@ fn group_of(bank: u16, slot: Slot, side: Bank) -> u128 {
         | u128::from(side == Bank::Payers)
 }
 
-/// The [group](ledger::Links::group) of an order, if it is a doubt or waits after a recovery.
+/// The [group](ledger::Links::group) of an order, if it is a doubt or an announcement, or waits after a recovery.
 pub(super) fn group(order: OrderId, body: &Body) -> Option<u128> {
     let Body { terms, recovery, .. } = body;
     let side = if terms.from.is_some() { Bank::Payers } else { Bank::Cards };
     terms
         .card(side)
-        .filter(|_| recovery.is_doubt || recovery.keeps_refunds || body.is_unbooked())
+        .filter(|_| {
+            recovery.is_doubt
+                || recovery.keeps_refunds
+                || body.is_unbooked()
+                || body.announces_return()
+        })
         .map(|card| group_of(card.bank, order.slot(), side))
 }
 

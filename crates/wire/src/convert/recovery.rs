@@ -31,9 +31,11 @@ pub struct ListedPayment {
     pub note: Option<String>,
 }
 
-/// A list is booked in two passes, so that no payout falls short of money that a later page would have brought.
+/// A list is booked in passes, so that nothing is decided without what a later page would have brought.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pass {
+    /// The returns of payments that their payees had refused. They are only announced.
+    Returns,
     /// Debits of cards, and payouts that were declined.
     Income,
     Payouts,
@@ -53,8 +55,7 @@ pub enum Booked {
 }
 
 impl ListedPayment {
-    #[must_use]
-    pub fn pass(&self) -> Pass {
+    fn pass(&self) -> Pass {
         if self.side() == Bank::Payers || self.word == Word::Declined {
             Pass::Income
         } else {
@@ -79,12 +80,19 @@ impl ListedPayment {
         is_same.then_some(note)
     }
 
-    /// The order that its note names, and that order's tenant. One card's repayment of another is named by its debit only.
+    /// The orders that may have booked it, each with its tenant. One card's repayment of another, if it has notes, is named by
+    /// its debit only.
     #[must_use]
-    pub fn noted_order(&self, bank: u16, directory: &Directory) -> Option<(TenantId, OrderId)> {
-        let order = repayment_with_reference(&self.reference, self.side() == Bank::Payers)?;
-        let note = self.open_note(order, bank, directory)?;
-        (self.side() == Bank::Payers || note.terms.from.is_none()).then_some((note.tenant, order))
+    pub fn orders(&self, bank: u16, directory: &Directory) -> Vec<(TenantId, OrderId)> {
+        let (side, is_debit) = (self.side(), self.side() == Bank::Payers);
+        let Some(order) = repayment_with_reference(&self.reference, is_debit) else {
+            return Vec::new();
+        };
+        match self.open_note(order, bank, directory) {
+            Some(note) if is_debit || note.terms.from.is_none() => vec![(note.tenant, order)],
+            Some(_) => Vec::new(),
+            None => vec![(OPERATOR, order), (OPERATOR, late_id(order, side))],
+        }
     }
 
     fn unnoted(&self, bank: u16) -> Result<Unnoted, Rejection> {
@@ -100,9 +108,10 @@ impl ListedPayment {
     }
 }
 
-/// Books one payment. `submit` sends a request to its shard, and waits for its outcome.
+/// Does a pass's work for one payment, or books it at once without a pass. `submit` sends a request to its shard, and waits for its outcome.
 pub async fn recover_payment<E, F: Future<Output = Result<Outcome, E>>>(
     listed: &ListedPayment,
+    pass: Option<Pass>,
     bank: u16,
     directory: &Directory,
     submit: impl Fn(Request) -> F,
@@ -113,6 +122,20 @@ pub async fn recover_payment<E, F: Future<Output = Result<Outcome, E>>>(
     let Some(order) = repayment_with_reference(&listed.reference, side == Bank::Payers) else {
         return Ok(Booked::Nothing);
     };
+    if pass == Some(Pass::Returns) && side == Bank::Cards {
+        let note = listed.open_note(order, bank, directory);
+        if let Some(note) = note.filter(|it| it.terms.returned_payment().is_some()) {
+            let (tenant, announce) =
+                (note.tenant, Action::AnnounceReturn(Box::new(note), listed.word));
+            return Ok(match submit(act(tenant, order, &announce)).await? {
+                Ok(_) | Err(Rejection::OrderExists | Rejection::OrderNotFound) => Booked::Nothing,
+                Err(why) => Booked::Rejected(why),
+            });
+        }
+    }
+    if pass.is_some_and(|pass| pass != listed.pass()) {
+        return Ok(Booked::Nothing);
+    }
     if let Some(note) = listed.open_note(order, bank, directory) {
         let (tenant, receipts) = (note.tenant, receipts(&note));
         let recover = Action::Recover(Box::new(note), side, listed.word);

@@ -93,7 +93,9 @@ impl Stranded {
         let Self { reference, tenant, account, target, amount, waits_until } = self;
         let fate = match waits_until {
             Some(until) => {
-                format!("waits until {until} for {target}, which is missing, frozen or closed")
+                format!(
+                    "of {account} waits until {until} for {target}, which is missing, frozen, closed or paid"
+                )
             }
             None => format!("was refused by {target}, and is in {account}"),
         };
@@ -139,7 +141,13 @@ impl Bank {
         } else {
             "nothing left to book".to_owned()
         };
-        let mut lines = vec![format!("{bank}: {state} · {found} · {in_suspense} in suspense")];
+        // Only an adapter's list is read again afterwards, and not its files.
+        let cases = if self.was_unbooked || self.fenced {
+            format!("{in_suspense} in suspense")
+        } else {
+            "`paycore repayment suspense` lists the open cases".to_owned()
+        };
+        let mut lines = vec![format!("{bank}: {state} · {found} · {cases}")];
         lines.extend(self.cases.iter().map(|case| format!("  {}", case.line())));
         lines.extend(self.stranded.iter().map(Stranded::line));
         lines.extend(self.unbookable.iter().map(|why| format!("  cannot be booked: {why}")));
@@ -164,7 +172,7 @@ impl Bank {
 impl Show for Report {
     fn text(&self, paint: Paint) -> String {
         if self.banks.is_empty() {
-            return "no bank's cards are waiting".to_owned();
+            return "no bank's cards are waiting; `--bank NAME` shows what a recovery has left open".to_owned();
         }
         self.banks.iter().map(|bank| bank.text(paint)).collect::<Vec<_>>().join("\n")
     }

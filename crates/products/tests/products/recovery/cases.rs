@@ -284,6 +284,47 @@ fn a_payment_whose_charge_never_returns_stays_in_the_wallet_less_its_refunds() {
 }
 
 #[test]
+fn a_payment_that_went_back_to_its_card_does_not_reach_a_payee_that_would_take_it_now() {
+    for is_paid in [false, true] {
+        let mut town = Town::new(LEVEL_MAX);
+        town.set_charge(LOST, true);
+        town.lose(|town| {
+            if is_paid {
+                town.pay_charge(LOST);
+            } else {
+                town.set_charge(LOST, false);
+            }
+            town.pay_charge(LOST);
+        });
+        town.recover();
+        town.wait(DAY_MS + HOUR_MS);
+        let payments = town.banks.paid(Bank::Payers).map(|it| town.live.order(it.order()).unwrap());
+        let results = Vec::from_iter(payments.map(|it| products::repayment::is_debited(&it)));
+        assert_eq!(results, [Some(true), Some(false)][usize::from(!is_paid)..]);
+        assert_eq!((town.gain(SHOPPER), town.suspense()), (0, [0, 0]));
+        assert_eq!(town.banks.sum(Bank::Cards), AMOUNT);
+    }
+}
+
+#[test]
+fn what_was_refunded_cannot_be_spent_while_its_payment_waits() {
+    let mut town = Town::new(LEVEL_MAX);
+    town.spend_all();
+    town.lose(|town| {
+        town.call(Call::PaymentOfCharge, LOST).unwrap().unwrap();
+        town.refund(LOST, 5_000);
+    });
+    town.recover();
+    for ms in [0, MINUTE_MS, 5 * HOUR_MS] {
+        town.wait(ms);
+        assert_eq!(town.balance(SHOPPER), AMOUNT - 5_000);
+    }
+    town.spend_all();
+    town.wait(DAY_MS);
+    assert_eq!((town.balance(SHOPPER), town.suspense()), (0, [0, 0]));
+}
+
+#[test]
 fn a_new_customers_payments_are_booked_when_the_wallet_and_the_line_are_back() {
     for call in [Call::NewWallet, Call::NewLine] {
         let mut town = Town::new(LEVEL_MAX);

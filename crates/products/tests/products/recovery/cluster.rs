@@ -203,13 +203,13 @@ impl Cluster {
     /// Does what `paycore repayment recover` does, but is killed after so many requests.
     pub(super) fn recover(&mut self, banks: &mut Banks, mut requests: u64) -> Result<(), Killed> {
         let restore = self.groups[META].directory().restore();
-        for pass in [Pass::Income, Pass::Payouts] {
+        for pass in [Pass::Returns, Pass::Income, Pass::Payouts] {
             for bank in BANKS {
                 let Some(gate) = self.gate(bank) else { continue };
                 let epoch = banks.fence(bank, restore, gate);
                 let list = banks.list(bank, gate, self.now);
-                for listed in list.iter().filter(|listed| listed.pass() == pass) {
-                    let booked = self.book(listed, bank, banks, &mut requests)?;
+                for listed in &list {
+                    let booked = self.book(listed, pass, bank, banks, &mut requests)?;
                     assert!(!matches!(booked, Booked::Rejected(_)), "{booked:?}: {listed:?}");
                 }
                 if pass == Pass::Payouts {
@@ -224,6 +224,7 @@ impl Cluster {
     fn book(
         &mut self,
         listed: &ListedPayment,
+        pass: Pass,
         bank: u16,
         banks: &mut Banks,
         requests: &mut u64,
@@ -235,7 +236,8 @@ impl Cluster {
             **left = left.checked_sub(1).ok_or(Killed)?;
             Ok(cluster.ask(request, banks).expect("a recovery waits for nothing"))
         };
-        let booking = pin!(recover_payment(listed, bank, &directory, |it| ready(send(it))));
+        let booking =
+            pin!(recover_payment(listed, Some(pass), bank, &directory, |it| ready(send(it))));
         match booking.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(booked) => booked,
             Poll::Pending => unreachable!("every answer is ready"),

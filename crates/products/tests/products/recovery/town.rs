@@ -386,6 +386,19 @@ impl Town {
         self.must(TENANT, Command::Act { order: charge(number), action });
     }
 
+    /// The shop creates a charge, or closes it.
+    pub(super) fn set_charge(&mut self, number: u64, is_open: bool) {
+        let close =
+            Command::Act { order: charge(number), action: merchant::Action::Close.encode() };
+        let make = Call::PaymentOfCharge.commands(number, self.live.now).remove(0);
+        self.must(TENANT, if is_open { make } else { close });
+    }
+
+    /// The shopper pays a charge that exists by card.
+    pub(super) fn pay_charge(&mut self, number: u64) {
+        self.must(TENANT, Call::PaymentOfCharge.commands(number, self.live.now).remove(1));
+    }
+
     /// The shopper closes the wallet, and leaves its money unclaimed.
     pub(super) fn close(&mut self) -> OrderId {
         let (account, order) = (SHOPPER, Wallet { tenant: TENANT, account: SHOPPER }.closure());
