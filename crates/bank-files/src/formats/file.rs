@@ -12,7 +12,7 @@ use super::fields::Fault;
 use super::pain002::{self, StatusReport};
 use super::xml::Xml;
 use super::{camt, mt940, trade_bill};
-use crate::statement::Statement;
+use crate::statement::{Nature, Statement};
 
 /// A file is read in memory. This holds about 50,000 entries of camt.
 const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -71,7 +71,23 @@ pub(super) fn parse(
     } else {
         Err(unknown_format(1))
     };
-    content.map_err(refuse)
+    let mut content = content.map_err(refuse)?;
+    content.statements.iter_mut().for_each(doubt_continued_texts);
+    Ok(content)
+}
+
+/// Some banks continue a long text in entries without an amount.
+fn doubt_continued_texts(statement: &mut Statement) {
+    let mut goes_on = false;
+    for entry in statement.entries.iter_mut().rev() {
+        if entry.amount == 0 {
+            goes_on |= !entry.text.is_empty();
+        } else if std::mem::take(&mut goes_on) && entry.nature != Nature::Charge {
+            entry
+                .contradiction
+                .get_or_insert("its text may go on in the next entry, which has no amount");
+        }
+    }
 }
 
 fn unknown_format(line: u64) -> Fault {

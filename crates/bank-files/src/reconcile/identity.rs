@@ -173,8 +173,9 @@ fn find_repeats(
             && rivals.is_empty()
         {
             let mut all = payments(line).into_iter();
-            rivals
-                .extend(all.find_map(|(amount, looks)| repeats.of(at, amount, line.days, &looks)));
+            rivals.extend(all.find_map(|(amount, looks)| {
+                repeats.of(at, amount, line.days, line.entry.value_date, &looks)
+            }));
         }
     }
 }
@@ -492,6 +493,10 @@ fn is_rival(movement: &Movement, place: &Place, line: &Line<'_>) -> bool {
         }
         Place::Unknown => {
             is_near && line.looks.may_overlap(amount, &movement.looks, movement.amount)
+        }
+        // It covers the movement's day, so the bank may have moved that to another.
+        Place::Disputed if !is_near => {
+            amount == movement.amount && !line.looks.are_for_other_customers(&movement.looks)
         }
         // The bank may have cut the sender's reference, so another one proves nothing.
         _ => {

@@ -287,9 +287,60 @@ fn a_wire_that_is_booked_again_on_a_swept_account_is_listed() {
     Account::new().state(9, &[(60, "NTRFNONREF//B1001", "#7"); 2], &["ambiguous"]);
     // Here the balances show that the bank has got both.
     let mut account = Account::new();
-    [6, 8]
-        .into_iter()
-        .for_each(|day| drop(account.state(day, &[(60, "NTRFNONREF//B1001", "#7")], &[])));
+    for (day, text) in [(6, "March #7"), (8, "April #7")] {
+        account.state(day, &[(60, "NTRFNONREF//B1001", text)], &[]);
+    }
+}
+
+#[test]
+fn balances_that_follow_one_another_do_not_make_an_identical_entry_new() {
+    for (references, day) in [("NTRFNONREF//B1001", 6), ("NTRFNONREF//B1001", 7), (WIRE, 6)] {
+        let (mut account, wire) =
+            (Account::new(), [(60, references, "166?20EREF+E2E-1?21SVWZ+#7")]);
+        account.state(6, &wire, &[]);
+        let again = account.statement(day, &wire);
+        assert!(!account.run(&again).1, "{references} {day}");
+        assert_eq!(account.booked(), "c-7 60", "{references}");
+    }
+}
+
+/// A numbered statement of a swept account, whose wire and fee are of the last day.
+fn swept(account: &mut Account, day: u8, text: &str) -> String {
+    let references = ["NTRF", "NCHG"].map(|it| format!("{it}NONREF//{it}{day}"));
+    let text = account.statement(day, &[(60, &references[0], text), (-60, &references[1], "Fee")]);
+    text.replace(":60F:", &format!(":28C:{day}/1\n:60F:"))
+}
+
+#[test]
+fn a_wire_that_is_moved_to_another_day_is_known_by_its_value_date() {
+    for (value_date, booked) in [("270302", 1), ("270309", 2)] {
+        let mut account = Account::new();
+        let first = swept(&mut account, 2, "Decemb #7");
+        account.read(&first, &[]);
+        let second = swept(&mut account, 9, "December #7");
+        account.run(&second.replacen(":61:270309", &format!(":61:{value_date}"), 1));
+        assert_eq!(account.booked().matches("c-7").count(), booked);
+    }
+}
+
+#[test]
+fn statements_that_cover_the_same_days_do_not_tell_wires_apart_by_their_numbers() {
+    for last_day in [6, 7] {
+        let mut account = Account::new();
+        for (day, last_day) in [(6, 6), (4, last_day)] {
+            let text = swept(&mut account, day, "#7")
+                .replace(&format!(":60F:C27030{day}"), ":60F:C270302")
+                .replace(&format!(":62F:C27030{day}"), &format!(":62F:C27030{last_day}"));
+            assert_eq!(account.run(&text).1, day == 6);
+        }
+        assert_eq!(account.booked().matches("c-7").count(), 1);
+    }
+}
+
+#[test]
+fn a_text_may_go_on_in_an_entry_without_an_amount() {
+    let mut account = Account::new();
+    account.state(9, &[(130, WIRE, "60,00 #7 and"), (0, WIRE, "70,00 #88")], &["proposed"]);
 }
 
 #[test]
