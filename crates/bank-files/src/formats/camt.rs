@@ -263,6 +263,12 @@ fn with_details(mut entry: Entry, detail: Element<'_>, currency: Currency) -> En
     for it in TEXTS.iter().chain(own).flat_map(|path| detail.all(path)) {
         entry.wording.add([it.raw().as_str()]);
     }
+    let mut instruction = Wording::default();
+    instruction.add([detail.text(&["Refs/InstrId"]).as_str()]);
+    // A bank's number is not a customer's reference by accident.
+    for quoted in instruction.references() {
+        entry.wording.add([quoted.to_string().as_str()]);
+    }
     entry.wording.add([entry.end_to_end.as_str()]);
     let text = detail.text(TEXTS);
     if !text.is_empty() {

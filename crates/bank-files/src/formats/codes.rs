@@ -91,3 +91,12 @@ pub(super) fn read_german(entry: &mut Entry, code: &str) {
         _ => mark_as_unknown(entry, code),
     }
 }
+
+/// The bank's own words for a German code, which must have been read.
+pub(super) fn read_posting_text(entry: &mut Entry, text: &str) {
+    let text = text.to_uppercase();
+    if !entry.is_return && ["RUECK", "RÜCK", "RETOUR", "STORN"].iter().any(|it| text.contains(it))
+    {
+        entry.contradiction = Some("the bank calls it a return, but its code is not that of one");
+    }
+}

@@ -334,6 +334,9 @@ fn read_subfields(entry: &mut Entry, subfields: &str, separator: char) -> String
     for (code, value) in all {
         match code.parse::<u8>() {
             Ok(0 | 20..=29 | 60..=63) => {
+                if code == "00" {
+                    codes::read_posting_text(entry, value);
+                }
                 let has_keyword = value.get(4..5) == Some("+");
                 entry.wording.add([value]);
                 text.push_str(if has_keyword { "\n" } else { "" });

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use app::exit::Failure;
-use client::ValueDate;
+use client::{ValueDate, WireReference};
 use serde::Serialize;
 
 use super::delivery::{self, Delivery, WrittenFile};
@@ -18,6 +18,7 @@ use crate::day::Day;
 use crate::mirror::{Mirror, damaged, each};
 use crate::profile::{PayoutFormat, Profile};
 use crate::register::Register;
+use crate::wording::Wording;
 
 /// Of the bad rows of a table, so many are shown.
 const FAULTS_MAX: usize = 20;
@@ -129,7 +130,9 @@ impl Filer<'_> {
         let faults = rows
             .iter()
             .filter_map(|row| Some(format!("row {}: {}", row.number, self.check_row(row).err()?)));
-        let mut faults: Vec<_> = faults.take(FAULTS_MAX).collect();
+        let echoes = each(rows, async |row| self.check_echo(row).await).await?;
+        let mut faults: Vec<_> =
+            faults.chain(echoes.into_iter().flatten()).take(FAULTS_MAX).collect();
         // The bank's day may be behind ours.
         if !rows.is_empty() && self.date < mirror.today().plus(-1) {
             faults.push(format!("--date {} is in the past", self.date));
@@ -145,6 +148,24 @@ impl Filer<'_> {
             mirror.cluster.check_account(payer).await.map_err(|why| locate(file, row, why))
         });
         checks.await.map(drop)
+    }
+
+    /// A return repeats its payout's text, and may have no other mark. A customer's reference there would prove it that customer's wire.
+    async fn check_echo(&self, row: &Row) -> Result<Option<String>, Failure> {
+        let mut wording = Wording::default();
+        wording.add([row.details.reference.as_str(), &row.details.memo]);
+        for quoted in wording.references() {
+            let time = quoted.opened_at();
+            let opened = self.mirror.cluster.accounts_opened_at(time).await?;
+            if opened
+                .into_iter()
+                .any(|id| id != row.payer && WireReference::new(id, time) == quoted)
+            {
+                let why = "is another customer's wire reference, who would get the money if it came back; remove it";
+                return Ok(Some(format!("row {}: {quoted} {why}", row.number)));
+            }
+        }
+        Ok(None)
     }
 
     fn check_row(&self, row: &Row) -> Result<(), String> {

@@ -9,7 +9,6 @@ use crate::cluster::{Command, Hold, Outcome};
 use crate::day::Day;
 use crate::formats::Verdict;
 use crate::mirror::{Mirror, damaged, each};
-use crate::text::squeeze;
 
 /// A payout, and where it stands.
 #[derive(Debug)]
@@ -18,8 +17,6 @@ pub(crate) struct Standing {
     hold: Hold,
     /// `None` once the payer is erased.
     pub(crate) payee: Option<Party>,
-    /// The letters and digits of its memo and its payee's reference.
-    pub(crate) remittance: String,
     /// The first day on which the bank can have paid it, and the day on which it should.
     pub(crate) earliest: Day,
     pub(crate) due: Day,
@@ -122,10 +119,6 @@ impl Standing {
         };
         Ok(Self {
             query,
-            remittance: details
-                .iter()
-                .map(|it| squeeze(&it.reference) + &squeeze(&it.memo))
-                .collect(),
             payee: details.map(|it| it.payee),
             // The time of creation is in UTC, and the bank's day may be the one before.
             earliest: order.date.min(created.plus(-1)),

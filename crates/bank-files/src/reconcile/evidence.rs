@@ -175,14 +175,12 @@ fn is_possible(Open { item, entry, ruling }: &Open<'_>, it: &Standing) -> bool {
 /// Whether a credit that no code marks as a return may be one, and would go to another account than the payer's. What names
 /// that account may be the payout's own payee or memo.
 pub(super) fn may_come_back(entry: &Entry, named: Option<AccountId>, payout: &Standing) -> bool {
-    let echoes_memo =
-        || entry.wording.references().iter().any(|it| payout.remittance.contains(&it.to_string()));
     // Banks take their charges out of a return.
     (payout.amount() / 2 + 1..=payout.amount()).contains(&entry.amount)
         && !entry.is_return
         && payout.returned_by.is_none()
         && (payout.earliest..=payout.due.plus(RETURN_DAYS_MAX)).contains(&entry.date())
-        && (is_with_payee(entry, payout) || payout.remittance.contains("RF") && echoes_memo())
+        && is_with_payee(entry, payout)
         && named.is_none_or(|it| it.to_string() != payout.payout.terms.payer)
 }
 

@@ -338,6 +338,27 @@ fn statements_that_cover_the_same_days_do_not_tell_wires_apart_by_their_numbers(
 }
 
 #[test]
+fn a_payouts_memo_has_no_other_customers_reference() {
+    let account = Account::new();
+    let table = |memo: &str| {
+        format!("id,amount,payer,name,bank_account,memo\na,7,acc_seller,Tea,{PAYEE},Order {memo}\n")
+    };
+    let (orders, result) = account.memory.try_pay(&table(&account.memory.references()[0]), false);
+    assert!(
+        orders.is_empty()
+            && result.unwrap_err().message().contains("another customer's wire reference")
+    );
+    assert_eq!(account.memory.try_pay(&table("RF43D331E50YW4WKK9GT"), false).0.len(), 1);
+}
+
+#[test]
+fn no_field_that_contradicts_a_reference_is_passed_over() {
+    Account::new().state(9, &[(60, WIRE, "166?00RUECKUEBERWEISUNG?20#7")], &["proposed"]);
+    let wire = invoice("CRDT", "", "#7").replace("<Refs>", "<Refs><InstrId>#88</InstrId>");
+    Account::new().read_camt(Some(60), &[wire], &["ambiguous"]);
+}
+
+#[test]
 fn a_text_may_go_on_in_an_entry_without_an_amount() {
     let mut account = Account::new();
     account.state(9, &[(130, WIRE, "60,00 #7 and"), (0, WIRE, "70,00 #88")], &["proposed"]);
