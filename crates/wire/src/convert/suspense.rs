@@ -216,7 +216,9 @@ pub fn stranded_payment(booked: &Order, restored_at: Time) -> Option<v1::Strande
             (format!("{}/credit-lines", account_name(account)), amount, Some(until))
         }
         Some((Awaited::Payee(payee), until)) => (counter_name(payee), amount, Some(until)),
-        None if body.recovered_at()? >= restored_at => (counter_name(payee?), body.kept()?, None),
+        None if body.recovered_at().and(body.progress.last())?.1 >= restored_at => {
+            (counter_name(payee?), body.kept()?, None)
+        }
         None => return None,
     };
     Some(v1::StrandedPayment {

@@ -284,6 +284,19 @@ fn a_payment_whose_charge_never_returns_stays_in_the_wallet_less_its_refunds() {
 }
 
 #[test]
+fn a_payment_that_stays_in_its_wallet_after_a_second_restore_is_reported() {
+    let (mut town, ..) = Town::having_lost(LEVEL_MAX, Call::PaymentOfCharge);
+    town.recover();
+    town.lose(|_| ());
+    let restored_at = town.live.now;
+    town.recover();
+    town.wait(DAY_MS + HOUR_MS);
+    let payment = town.live.order(town.banks.rows[0].order()).unwrap();
+    let is_reported = |since| wire::convert::stranded_payment(&payment, since).is_some();
+    assert_eq!([restored_at, town.live.now].map(is_reported), [true, false]);
+}
+
+#[test]
 fn a_payment_that_went_back_to_its_card_does_not_reach_a_payee_that_would_take_it_now() {
     for is_paid in [false, true] {
         let mut town = Town::new(LEVEL_MAX);
