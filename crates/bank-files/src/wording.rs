@@ -89,6 +89,12 @@ impl Wording {
             .collect()
     }
 
+    /// Whether it has one of these runs of capital letters, wherever the bank has broken it.
+    pub(crate) fn has_any(&self, pieces: &[&str]) -> bool {
+        let text = self.0.replace([GAP, END], "");
+        pieces.iter().any(|it| text.contains(it))
+    }
+
     pub(crate) fn words_with<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {
         self.0.split([GAP, END]).filter(move |it| it.starts_with(prefix))
     }

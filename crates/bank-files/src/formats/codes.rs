@@ -4,6 +4,7 @@ use crate::statement::{Entry, Nature};
 use crate::text::clip;
 
 pub(super) const WRONG_SIDE: &str = "its code is that of a payment in the other direction";
+pub(super) const UNMARKED_RETURN: &str = "it reads like a return, but its code is not that of one";
 pub(super) const TOO_LARGE: &str = "it is larger than the amount that was sent";
 
 /// Nobody lists more than these in a profile.
@@ -92,11 +93,21 @@ pub(super) fn read_german(entry: &mut Entry, code: &str) {
     }
 }
 
-/// The bank's own words for a German code, which must have been read.
-pub(super) fn read_posting_text(entry: &mut Entry, text: &str) {
-    let text = text.to_uppercase();
-    if !entry.is_return && ["RUECK", "RÜCK", "RETOUR", "STORN"].iter().any(|it| text.contains(it))
-    {
-        entry.contradiction = Some("the bank calls it a return, but its code is not that of one");
+/// Doubts a credit whose text speaks of a return, although no code does. What it quotes may be the words of our own payment.
+pub(super) fn doubt_unmarked_return(entry: &mut Entry) {
+    let words = [
+        "RUECKUEBERW",
+        "RÜCKÜBERW",
+        "RUECKBUCH",
+        "RÜCKBUCH",
+        "RUECKGABE",
+        "RÜCKGABE",
+        "RETOUR",
+        "STORNO",
+        "RETURN",
+    ];
+    if entry.amount > 0 && !entry.is_return && entry.wording.has_any(&words) {
+        entry.contradiction.get_or_insert(UNMARKED_RETURN);
     }
+    entry.parts.iter_mut().for_each(doubt_unmarked_return);
 }

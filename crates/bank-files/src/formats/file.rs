@@ -11,7 +11,7 @@ use quick_xml::events::Event;
 use super::fields::Fault;
 use super::pain002::{self, StatusReport};
 use super::xml::Xml;
-use super::{camt, mt940, trade_bill};
+use super::{camt, codes, mt940, trade_bill};
 use crate::statement::{Nature, Statement};
 
 /// A file is read in memory. This holds about 50,000 entries of camt.
@@ -72,7 +72,10 @@ pub(super) fn parse(
         Err(unknown_format(1))
     };
     let mut content = content.map_err(refuse)?;
-    content.statements.iter_mut().for_each(doubt_continued_texts);
+    for statement in &mut content.statements {
+        doubt_continued_texts(statement);
+        statement.entries.iter_mut().for_each(codes::doubt_unmarked_return);
+    }
     Ok(content)
 }
 

@@ -334,9 +334,6 @@ fn read_subfields(entry: &mut Entry, subfields: &str, separator: char) -> String
     for (code, value) in all {
         match code.parse::<u8>() {
             Ok(0 | 20..=29 | 60..=63) => {
-                if code == "00" {
-                    codes::read_posting_text(entry, value);
-                }
                 let has_keyword = value.get(4..5) == Some("+");
                 entry.wording.add([value]);
                 text.push_str(if has_keyword { "\n" } else { "" });
@@ -346,7 +343,11 @@ fn read_subfields(entry: &mut Entry, subfields: &str, separator: char) -> String
             Ok(31) if entry.party_account.is_empty() => entry.party_account = squeeze(value),
             Ok(38) if !value.trim().is_empty() => entry.party_account = squeeze(value),
             Ok(32 | 33) => party.push_str(value),
-            // The batch number, the other party's bank and account, and a return's reason.
+            // The reasons for a return.
+            Ok(34) if !entry.is_return && matches!(value.trim().parse(), Ok(900..=989_u16)) => {
+                entry.contradiction = Some(codes::UNMARKED_RETURN);
+            }
+            // The batch number, the other party's bank and account, and a supplement of the code.
             Ok(10 | 30 | 31 | 34 | 38) => {}
             Ok(_) => {
                 entry.is_on_behalf |= !value.trim().is_empty();

@@ -61,7 +61,8 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
                 }
                 taken.extend(names.iter().map(|it| (*it, item.amount > 0)));
                 let caveat = if item.amount > 0 {
-                    (!entry.is_return && ruling.named().is_some()).then_some("it is not marked as a return, and names a customer")
+                    let is_foreign = ruling.named().is_some() || paid.clone().all(|it| pays_another(entry, it));
+                    (!entry.is_return && is_foreign).then_some("it is not marked as a return, and names a customer or another sender than the payee")
                 } else if paid.clone().any(Standing::is_released) {
                     Some("it pays a payout that was released; if its row has had a new id since, it is paid twice")
                 } else {

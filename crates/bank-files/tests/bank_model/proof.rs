@@ -353,7 +353,10 @@ fn a_payouts_memo_has_no_other_customers_reference() {
 
 #[test]
 fn no_field_that_contradicts_a_reference_is_passed_over() {
-    Account::new().state(9, &[(60, WIRE, "166?00RUECKUEBERWEISUNG?20#7")], &["proposed"]);
+    for text in ["166?00RUECKUEBERWEISUNG?20#7", "166?20#7?34903", "Rücküber\nweisung #7"] {
+        Account::new().state(9, &[(60, WIRE, text)], &["proposed"]);
+    }
+    Account::new().state(9, &[(60, WIRE, "166?20Rückzahlung #7?34000")], &[]);
     let wire = invoice("CRDT", "", "#7").replace("<Refs>", "<Refs><InstrId>#88</InstrId>");
     Account::new().read_camt(Some(60), &[wire], &["ambiguous"]);
 }
@@ -569,6 +572,9 @@ fn a_credit_that_may_be_an_unmarked_return_goes_to_no_other_customer() {
     let order = account.pay("a,400", false).remove(0);
     account.state(10, &[(-400, &format!("NTRF{}", values(&order, "<EndToEndId>")[0]), "")], &[]);
     account.state(11, &[(390, WIRE, &format!("166?20RETOURE #7?31{PAYEE}"))], &["ambiguous"]);
+    let quoted = format!("NTRF{}", values(&order, "<EndToEndId>")[0]);
+    let stranger = account.statement(12, &[(400, &quoted, "166?31DE02500105170137075030")]);
+    assert!(account.run(&stranger).0["proposals"].is_string());
     assert_eq!(account.booked(), "seller -400");
 }
 
