@@ -4,7 +4,7 @@ use crate::statement::{Entry, Nature};
 use crate::text::clip;
 
 pub(super) const WRONG_SIDE: &str = "its code is that of a payment in the other direction";
-pub(super) const UNMARKED_RETURN: &str = "it reads like a return, but its code is not that of one";
+pub(crate) const UNMARKED_RETURN: &str = "it reads like a return, but its code is not that of one";
 pub(super) const TOO_LARGE: &str = "it is larger than the amount that was sent";
 
 /// Nobody lists more than these in a profile.

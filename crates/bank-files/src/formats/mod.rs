@@ -13,5 +13,6 @@ mod tests;
 mod trade_bill;
 mod xml;
 
+pub(crate) use codes::UNMARKED_RETURN;
 pub use file::{BankFile, Content};
 pub(crate) use pain002::{Status, StatusReport, Verdict};

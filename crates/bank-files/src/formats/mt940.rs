@@ -345,7 +345,7 @@ fn read_subfields(entry: &mut Entry, subfields: &str, separator: char) -> String
             Ok(32 | 33) => party.push_str(value),
             // The reasons for a return.
             Ok(34) if !entry.is_return && matches!(value.trim().parse(), Ok(900..=989_u16)) => {
-                entry.contradiction = Some(codes::UNMARKED_RETURN);
+                entry.contradiction.get_or_insert(codes::UNMARKED_RETURN);
             }
             // The batch number, the other party's bank and account, and a supplement of the code.
             Ok(10 | 30 | 31 | 34 | 38) => {}

@@ -11,6 +11,7 @@ use super::identity::CANDIDATES_MAX;
 use super::plan::{Open, Planner, Verdict};
 use super::report::{Doubt, Kind};
 use super::rules::{Rules, Ruling};
+use crate::formats::UNMARKED_RETURN;
 use crate::payouts::{Standing, references_in, references_of_our_form};
 use crate::register::{Share, Target, Unknown};
 use crate::statement::{Entry, Nature};
@@ -69,7 +70,7 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
                     let is_misdirected = names.len() == 1 && paid.clone().all(|it| pays_another(entry, it));
                     is_misdirected.then_some("it went to another account than the payee's")
                 };
-                return Some(match rules.caveat(entry).or(caveat.map(str::to_owned)) {
+                return Some(match caveat_of_payout(rules, entry).or(caveat.map(str::to_owned)) {
                     Some(why) => Verdict::Is(shares).proposed(why, names),
                     None => Verdict::Is(shares),
                 });
@@ -93,6 +94,14 @@ pub(super) fn by_reference(planner: &mut Planner<'_>) {
         Some(Verdict::Doubt(Doubt::new(Kind::Different, why).among(free(&named).iter().map(|it| it.reference()))))
     });
     planner.plan.unknown = unknown;
+}
+
+/// Words of a return are no surprise beside a payout's reference.
+fn caveat_of_payout(rules: &Rules<'_>, entry: &Entry) -> Option<String> {
+    if entry.contradiction == Some(UNMARKED_RETURN) {
+        return rules.caveat(&Entry { contradiction: None, ..entry.clone() });
+    }
+    rules.caveat(entry)
 }
 
 /// The named payouts that make up the entry, with its itemised charges.
